@@ -1,4 +1,8 @@
-import { type Destination, toDestination } from "../../destination/destination.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../destination/destination.ts";
 import { compileFilter } from "../../destination/filter.ts";
 import { indexFilters } from "../../destination/filter-index.ts";
 import {
@@ -16,6 +20,13 @@ import { type ConfigFault, invalidValue, type KeyPath } from "./fault.ts";
 interface Composite {
   readonly rule: CompositeRule;
   readonly path: KeyPath;
+}
+
+/** How a copy reaches a composite rule. */
+interface Step {
+  readonly composite: Composite;
+  /** The destinations that the copy passes on the way. */
+  readonly via: readonly string[];
 }
 
 const maxDistinctRules = 1_000;
@@ -75,25 +86,33 @@ function findCycle(brokers: readonly BrokerDefinition[]): ConfigFault[] {
   });
   const acyclic = new Set<Composite>();
 
-  function search(candidates: readonly Composite[], trail: readonly Composite[]): ConfigFault[] {
-    for (const composite of candidates) {
+  function search(steps: readonly Step[], trail: readonly Step[]): ConfigFault[] {
+    for (const step of steps) {
+      const { composite } = step;
       if (acyclic.has(composite)) continue;
-      if (trail.includes(composite)) return [describeCycle(composite, trail)];
-      const faults = search(listNext(composite), [...trail, composite]);
+      const start = trail.findIndex((earlier) => earlier.composite === composite);
+      if (start >= 0) return [describeCycle(composite, [...trail.slice(start + 1), step])];
+      const faults = search(listNext(composite), [...trail, step]);
       if (faults.length > 0) return faults;
       acyclic.add(composite);
     }
     return [];
   }
-  return search(composites, []);
+  return search(
+    composites.map((composite) => ({ composite, via: [] })),
+    [],
+  );
 }
 
 function keepDistinct<T>(values: readonly T[]): ReadonlySet<T> {
   return new Set(new Map(values.map((value) => [JSON.stringify(value), value])).values());
 }
 
-function describeCycle(start: Composite, trail: readonly Composite[]): ConfigFault {
-  const names = [...trail.slice(trail.indexOf(start)), start].map(({ rule }) => rule.source);
+function describeCycle(start: Composite, steps: readonly Step[]): ConfigFault {
+  const names = [
+    start.rule.source,
+    ...steps.flatMap(({ via, composite }) => [...new Set([...via, composite.rule.source])]),
+  ];
   const problem = `forwards in a cycle (${names.join(" → ")}); remove one of these steps`;
   return invalidValue(start.path, start.rule.forwardTo, problem);
 }
@@ -102,19 +121,22 @@ function describeCycle(start: Composite, trail: readonly Composite[]): ConfigFau
 function createSuccessorLookup(
   composites: readonly Composite[],
   otherRules: VirtualConfig,
-): (composite: Composite) => Composite[] {
+): (composite: Composite) => Step[] {
   const findComposites = indexFilters(
     composites.map((composite) => [toDestination(composite.rule.source), composite]),
   );
 
-  function listReached(target: Destination): Composite[] {
+  function listReached(target: Destination, earlier: readonly string[] = []): Step[] {
+    const via = [...earlier, toDestinationKey(target)];
     const indirect = findRules(otherRules, target).flatMap((rule) => {
       if (rule.type === "virtual-topic")
-        return composites.filter((composite) => coversConsumerQueue(composite.rule, rule, target));
+        return composites
+          .filter((composite) => coversConsumerQueue(composite.rule, rule, target))
+          .map((composite) => ({ composite, via }));
       const mirror = rule.type === "mirror" && getMirrorTopic(otherRules, rule, target);
-      return mirror ? listReached(mirror) : [];
+      return mirror ? listReached(mirror, via) : [];
     });
-    return [...findComposites(target), ...indirect];
+    return [...findComposites(target).map((composite) => ({ composite, via })), ...indirect];
   }
   return ({ rule }) =>
     rule.forwardTo.flatMap(({ destination }) => listReached(toDestination(destination)));

@@ -26,10 +26,13 @@ test.for<[string, readonly object[], object?]>([
     { consumers: [{ destination: "topic://a" }] },
   ],
   ["cycle (queue://a → queue://b → queue://a)", [forward("a", "b"), forward("b", "a")]],
-  ["cycle (queue://a.> →", [forward("a.>", "a.copy")]],
-  ["cycle (queue://Consumer.x.> →", [forward("Consumer.x.>", "topic://VirtualTopic.T")]],
+  ["cycle (queue://a.> → queue://a.copy → queue://a.>)", [forward("a.>", "a.copy")]],
   [
-    "cycle (topic://VirtualTopic.Mirror.a →",
+    "cycle (queue://Consumer.x.> → topic://VirtualTopic.T → queue://Consumer.x.>)",
+    [forward("Consumer.x.>", "topic://VirtualTopic.T")],
+  ],
+  [
+    "cycle (topic://VirtualTopic.Mirror.a → queue://a → topic://VirtualTopic.Mirror.a)",
     [{ compositeTopic: "VirtualTopic.Mirror.a", forwardTo: ["a"] }],
     { useMirroredQueues: true },
   ],
