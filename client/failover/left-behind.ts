@@ -88,7 +88,8 @@ function durableError(
 ): FailoverError {
   return new FailoverError(
     `durable subscription ${subscriptionName} stays at broker ${broker} and keeps collecting ` +
-      `${destination}: connect to that broker to read its messages or unsubscribe`,
+      `${destination}. Unread messages, and those published during the move, may be only there. ` +
+      "They arrive when the subscriber returns to that broker; read them before you unsubscribe",
     { code: "DURABLE_LEFT_BEHIND", broker, destination, subscriptionName },
   );
 }

@@ -54,7 +54,9 @@ test("reports what each kind of consumer leaves behind", async () => {
   });
   expect(listReports("ORDER_AT_RISK")).toMatchObject([{ destination: "queue://a.fifo" }]);
   expect(listReports("SUBSCRIPTION_INTERRUPTED")).toMatchObject([{ destination: "topic://news" }]);
-  expect(listReports("DURABLE_LEFT_BEHIND")).toMatchObject([{ subscriptionName: "audit" }]);
+  expect(listReports("DURABLE_LEFT_BEHIND")).toMatchObject([
+    { subscriptionName: "audit", message: expect.stringContaining("published during the move") },
+  ]);
 });
 
 test("a consumer that opens during an outage starts on the next broker", async () => {
