@@ -19,6 +19,7 @@ const projects: Readonly<Record<string, Project>> = {
     timeoutMs: 300_000,
     slow: ["cross-region", "failover/network", "consumer/{durable,topic-selectors,unregister}"],
   },
+  bridge: { timeoutMs: 120_000 },
   local: {
     timeoutMs: 300_000,
     slow: [

@@ -8,6 +8,7 @@ const folders = [
   "functions",
   "infra",
   "client",
+  "bridge",
   "local",
   "cli",
   "bench",

@@ -1,0 +1,114 @@
+import type { QualityOfService } from "../../delivery/quality-of-service.ts";
+import type { BridgeMessage, TargetMessage } from "./message.ts";
+
+// Providers replace the connection and destination factories of the Artemis JMS bridge. The bridge
+// owns timeouts, retries and reconnection. When a call throws or times out, the bridge closes both
+// connections and opens new ones.
+
+export interface ConnectContext {
+  readonly bridgeName: string;
+  readonly qualityOfServiceMode: QualityOfService;
+  /** The limit on `connect`, including look-ups. A connection that arrives later is closed. */
+  readonly connectTimeoutMs: number;
+  /** Registers cleanup that runs if the bridge gives up on this `connect` call before it ends. */
+  onAbandoned(cleanUp: () => void): void;
+  /** Reports that the connection broke, so that an idle bridge reconnects too. */
+  reportFailure(error: unknown): void;
+}
+
+export interface SourceContext extends ConnectContext {
+  /** The source delivers only matching messages. If it cannot, `connect` must throw. */
+  readonly selector?: string;
+  /** Names a durable subscription to a topic. Closing the connection must not remove it. */
+  readonly subscriptionName?: string;
+  readonly clientId?: string;
+  /** The most messages that the bridge holds unacknowledged. A source may prefetch as many. */
+  readonly maxInFlight: number;
+}
+
+export interface SourceProvider {
+  /** Identifies the destination in logs and in loop detection. It must not contain credentials. */
+  readonly address: string;
+  connect(context: SourceContext): Promise<SourceConnection>;
+}
+
+/** One received message. The bridge passes the same object back to settle it. */
+export interface SourceDelivery {
+  readonly message: BridgeMessage;
+  /** Why the message could not be decoded. The bridge dead-letters it, with the raw body. */
+  readonly undecodable?: string;
+  /** Identifies the message across redeliveries, where `message.id` does not. */
+  readonly deduplicationId?: string;
+}
+
+export interface DeadLetterCause {
+  readonly reason: "undecodable" | "too-large" | "target-refused";
+  readonly detail: string;
+}
+
+export interface SourceConnection<Delivery extends SourceDelivery = SourceDelivery> {
+  /**
+   * Waits for messages and returns up to `maxMessages`, in order. It may return none after a long
+   * poll. Calls never overlap. A pending call must return or throw when the connection closes.
+   */
+  receive(maxMessages: number): Promise<readonly Delivery[]>;
+  /**
+   * Removes exactly these messages from the source. Calls may overlap. In AT_MOST_ONCE, it must not
+   * resolve until the source has processed the acknowledgement.
+   */
+  acknowledge(deliveries: readonly Delivery[]): Promise<void>;
+  /**
+   * Moves an unacknowledged message to the source's own dead-letter queue. The bridge uses this if
+   * it has no `deadLetters` target.
+   */
+  deadLetter?(delivery: Delivery, cause: DeadLetterCause): Promise<void>;
+  /** Returns all unacknowledged messages to the source and disconnects. Safe to call twice. */
+  close(): Promise<void>;
+}
+
+export interface TargetProvider {
+  /** Identifies the destination in logs and in loop detection. It must not contain credentials. */
+  readonly address: string;
+  connect(context: ConnectContext): Promise<TargetConnection>;
+}
+
+export type TargetResult =
+  /** The target has stored the message, or has recognized it as a duplicate. */
+  | { readonly status: "accepted" }
+  /** Not stored, because the target is full or throttled. The bridge waits and sends it again. */
+  | { readonly status: "full"; readonly detail: string }
+  /** Not stored, and this message never will be. The bridge dead-letters it. */
+  | {
+      readonly status: "rejected";
+      readonly reason: "too-large" | "target-refused";
+      readonly detail: string;
+    }
+  /** The target is broken, and may or may not have stored the message. The bridge reconnects. */
+  | { readonly status: "failed"; readonly detail: string };
+
+export interface TargetConnection {
+  /** True if the target stores only one message per `deduplicationId`. */
+  readonly deduplicates: boolean;
+  /**
+   * True if `send` calls may overlap: the target stores messages in call order, or has no order.
+   * Otherwise the bridge sends one batch at a time.
+   */
+  readonly pipelined: boolean;
+  /**
+   * Sends messages in order and returns one result for each. Throwing means that all have `failed`.
+   * To keep order, do not store a message after an earlier one of the call was `full` or `failed`.
+   */
+  send(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]>;
+  /** True while flow control holds up a `send`. The bridge then waits instead of timing out. */
+  isBlocked?(): boolean;
+  /** Disconnects. A pending `send` must return or throw. Safe to call twice. */
+  close(): Promise<void>;
+}
+
+/**
+ * Thrown by `connect` for a problem that retrying cannot fix, such as an invalid selector. The
+ * bridge enters the `failed` state at once.
+ */
+export class BridgeConfigurationError extends Error {
+  override readonly name = "BridgeConfigurationError";
+}
