@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { Command, CommanderError } from "commander";
 import { packageFile } from "../infra/package-files.ts";
+import { addBridgeCommand } from "./commands/bridge.ts";
 import { addCheckCommand } from "./commands/check.ts";
 import { addDemoCommand } from "./commands/demo.ts";
 import { addInitCommand } from "./commands/init.ts";
@@ -55,5 +56,6 @@ function createProgram(): Command {
   addLocalCommand(program);
   addSendCommand(program);
   addReceiveCommand(program);
+  addBridgeCommand(program);
   return program;
 }

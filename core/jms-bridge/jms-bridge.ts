@@ -1,5 +1,6 @@
 import type { QualityOfService } from "../delivery/quality-of-service.ts";
 import type { Destination } from "../destination/destination.ts";
+import type { BridgeRoute } from "./echo.ts";
 
 /** A JMS bridge moves messages from one source to one target. Keys follow the Artemis manual. */
 export interface JmsBridge {
@@ -8,10 +9,12 @@ export interface JmsBridge {
    */
   readonly name: string;
   readonly qualityOfServiceMode: QualityOfService;
-  /** Appends the source message id to the `AMQ_BRIDGE_MSG_ID_LIST` property. */
+  /** Appends the source message id to the id list properties. */
   readonly addMessageIDInHeader: boolean;
   /** Milliseconds between checks of an unavailable target. */
   readonly failureRetryInterval: number;
   /** The destination that consumers see on bridged messages. */
   readonly target: Destination;
+  /** Without it, the bridge does not detect loops. */
+  readonly route?: BridgeRoute | undefined;
 }

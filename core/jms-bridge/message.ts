@@ -4,10 +4,11 @@ import { headerAttribute, readTextAttribute, toTextAttribute } from "../message/
 import { parseHeader } from "../message/wire/header.ts";
 import { parseJsonAttribute, toXmlSafeJson } from "../message/wire/text.ts";
 import { toWireMessage } from "../message/wire/transport-fields.ts";
+import { extendTrail, type TypedProperties } from "./echo.ts";
 import type { JmsBridge } from "./jms-bridge.ts";
 
-/** The name that Artemis uses in code. Its manual says `ACTIVEMQ_BRIDGE_MSG_ID_LIST`. */
-const messageIdListProperty = "AMQ_BRIDGE_MSG_ID_LIST";
+/** Artemis uses the first name in its code and the second in its manual. A bridge sets both. */
+const idListProperties = ["AMQ_BRIDGE_MSG_ID_LIST", "ACTIVEMQ_BRIDGE_MSG_ID_LIST"] as const;
 
 /**
  * Converts a source message into the message that the bridge's target gets. The destination,
@@ -18,25 +19,34 @@ const messageIdListProperty = "AMQ_BRIDGE_MSG_ID_LIST";
  * publishing connection is removed, so `noLocal` does not filter the message out.
  */
 export function toBridgedMessage(
-  {
+  source: Message,
+  bridge: Pick<JmsBridge, "name" | "target" | "addMessageIDInHeader" | "route">,
+  hash: Hash,
+  now: number,
+): Message {
+  const { name, target, addMessageIDInHeader, route } = bridge;
+  const {
     originalDestination: _original,
     connection: _connection,
     copyMarks: _marks,
     ...message
-  }: Message,
-  { name, target, addMessageIDInHeader }: JmsBridge,
-  hash: Hash,
-  now: number,
-): Message {
+  } = source;
   return {
     ...message,
-    id: hash(JSON.stringify(["bridge", name, getDeduplicationId(message)])).slice(0, 32),
+    id: createBridgedId(name, getDeduplicationId(message), hash),
     destination: target,
     timestamp: now,
     brokerPath: [],
     copies: 0,
-    properties: addMessageIDInHeader ? appendToIdList(message) : message.properties,
+    properties: addMessageIDInHeader
+      ? appendToIdList(message.properties, message.id)
+      : message.properties,
+    ...(route && { bridgeTrail: extendTrail(source, route, hash) }),
   };
+}
+
+export function createBridgedId(bridgeName: string, sourceMessageId: string, hash: Hash): string {
+  return hash(JSON.stringify(["bridge", bridgeName, sourceMessageId])).slice(0, 32);
 }
 
 /**
@@ -66,11 +76,17 @@ export function prepareParkedForSend(parked: WireMessage, now: number): WireMess
 }
 
 /** The list is comma-separated without spaces, oldest id first. */
-function appendToIdList({
-  id,
-  properties,
-}: Pick<Message, "id" | "properties">): Readonly<Record<string, PropertyValue>> {
-  const existing = properties[messageIdListProperty];
-  const value = existing?.type === "string" ? `${existing.value},${id}` : id;
-  return { ...properties, [messageIdListProperty]: { type: "string", value } };
+export function appendToIdList<P extends TypedProperties>(properties: P, id: string): P {
+  const list: PropertyValue = { type: "string", value: [...readIdList(properties), id].join(",") };
+  return { ...properties, ...Object.fromEntries(idListProperties.map((name) => [name, list])) };
+}
+
+/** Returns the ids that a message had before each bridge, oldest first. */
+export function readIdList(properties: TypedProperties): readonly string[] {
+  // An Artemis bridge extends only the first property, so that one takes precedence.
+  for (const name of idListProperties) {
+    const list = properties[name];
+    if (list?.type === "string") return String(list.value).split(",");
+  }
+  return [];
 }

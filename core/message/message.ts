@@ -63,6 +63,8 @@ export interface Message {
   readonly burial?: string;
   /** Identifies the copies that virtual destinations have made. See `routing/copy-marks.ts`. */
   readonly copyMarks?: readonly string[];
+  /** Identifies where JMS bridges have taken the message from. See `jms-bridge/echo.ts`. */
+  readonly bridgeTrail?: readonly string[];
 }
 
 /** An encoded message, as sent to SQS or SNS. */

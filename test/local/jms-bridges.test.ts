@@ -137,7 +137,10 @@ describe.for(modes)("%s", (mode) => {
     const header = JSON.parse(first.SpanMQ?.StringValue ?? "{}");
     expect(header).toMatchObject({
       id: expect.stringMatching(/^[0-9a-f]{32}$/),
-      properties: { AMQ_BRIDGE_MSG_ID_LIST: sent.MessageId },
+      properties: {
+        AMQ_BRIDGE_MSG_ID_LIST: sent.MessageId,
+        ACTIVEMQ_BRIDGE_MSG_ID_LIST: sent.MessageId,
+      },
     });
   });
 
@@ -177,7 +180,7 @@ describe("to a topic", () => {
     await eventually(() => [first.texts(), second.texts()]).toEqual([["news"], ["news"]]);
     expect(first.received[0]).toMatchObject({
       id: second.received[0]?.id,
-      properties: { AMQ_BRIDGE_MSG_ID_LIST: MessageId },
+      properties: { AMQ_BRIDGE_MSG_ID_LIST: MessageId, ACTIVEMQ_BRIDGE_MSG_ID_LIST: MessageId },
     });
   });
 

@@ -195,6 +195,7 @@ function buildJmsFields(message: ProducerMessage, inHeader: NativeAttributes) {
     subject: message.subject,
     traceHeader: message.traceHeader,
     connection: message.connection,
+    bridgeTrail: message.bridgeTrail,
     properties: encodeValues(message.properties ?? {}, encodeProperty),
     native: encodeValues(inHeader, ({ type, value }) => [type, value]),
   };

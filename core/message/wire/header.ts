@@ -30,6 +30,8 @@ const jmsFields = {
   subject: z.string().exactOptional(),
   traceHeader: z.string().exactOptional(),
   connection: z.string().exactOptional(),
+  /** Set by JMS bridges, some of which have no signing key. */
+  bridgeTrail: z.array(z.string()).exactOptional(),
 };
 
 /** The `SpanMQ` attribute. Default values are omitted, and unknown fields are ignored. */

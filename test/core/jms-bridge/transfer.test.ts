@@ -246,7 +246,10 @@ describe("a message at the target", () => {
       { SpanMQ: JSON.stringify({ v: 1, properties }) },
       { addMessageIDInHeader: true },
     );
-    expect(received.SpanMQ.properties).toEqual({ AMQ_BRIDGE_MSG_ID_LIST: becomes });
+    expect(received.SpanMQ.properties).toEqual({
+      AMQ_BRIDGE_MSG_ID_LIST: becomes,
+      ACTIVEMQ_BRIDGE_MSG_ID_LIST: becomes,
+    });
   });
 
   test("keeps its message id list unchanged without addMessageIDInHeader", async () => {

@@ -1,0 +1,110 @@
+import { type Destination, toDestinationKey } from "../destination/destination.ts";
+import type { Hash, Message } from "../message/message.ts";
+
+// A bridged message carries a trail: one mark for each queue or topic that a bridge took it from.
+// An echo is a message that has returned, or is about to return, to one of them. The trail is not a
+// JMS property, so an application that sends the body and properties again starts a new one.
+
+/** Identifies a bridge's ends. Every bridge must use the same id for the same queue or topic. */
+export interface BridgeRoute {
+  /** An ARN, a result of `getBrokerEndId`, or a provider's address without credentials. */
+  readonly sourceId: string;
+  readonly targetId: string;
+}
+
+/** Properties of any typed kind, so that the rules also apply to a provider's messages. */
+export type TypedProperties = Readonly<
+  Record<string, { readonly type: string; readonly value?: unknown }>
+>;
+
+type Trailed = Pick<Message, "bridgeTrail" | "burial">;
+type Portable = Pick<Message, "bridgeTrail"> & {
+  readonly id?: string | undefined;
+  readonly properties: TypedProperties;
+};
+
+/** Holds the trail while a message is in a system that has only JMS properties. */
+const trailProperty = "SpanMQ_BridgeTrail";
+/** Limits the size of the header. The oldest marks are dropped first. */
+const maxMarks = 64;
+/** Starts a trail's last entry if the trail is valid only in the queue that the entry names. */
+const validAtPrefix = "@";
+
+/**
+ * Returns what to do with an echo, or `undefined` if the message is not one. A topic's subscribers
+ * have their own copies, so the echo is dropped. Between two queues it can be the only copy.
+ */
+export function findEchoAction(
+  message: Message,
+  { route, target }: { readonly route?: BridgeRoute | undefined; readonly target: Destination },
+  hash: Hash,
+): "drop" | "dead-letter" | undefined {
+  if (!route || !isEcho(message, route, hash)) return undefined;
+  return message.destination.kind === "topic" || target.kind === "topic" ? "drop" : "dead-letter";
+}
+
+export function isEcho(message: Trailed, route: BridgeRoute, hash: Hash): boolean {
+  const trail = readTrail(message, route, hash);
+  return [route.sourceId, route.targetId].some((id) => trail.includes(toTrailMark(id, hash)));
+}
+
+/** Returns the trail that a message has after crossing a bridge. */
+export function extendTrail(message: Trailed, route: BridgeRoute, hash: Hash): readonly string[] {
+  const marks = [...readTrail(message, route, hash), toTrailMark(route.sourceId, hash)];
+  const validAt = isPlainQueue(route.targetId)
+    ? [validAtPrefix + toTrailMark(route.targetId, hash)]
+    : [];
+  return [...marks.slice(-maxMarks), ...validAt];
+}
+
+/** Returns the id of a SpanMQ broker's destination. */
+export function getBrokerEndId(network: string, broker: string, destination: Destination): string {
+  return `spanmq:${network}/${broker}/${toDestinationKey(destination)}`;
+}
+
+export function toTrailMark(endId: string, hash: Hash): string {
+  return hash(endId).slice(0, 12);
+}
+
+/** Copies the trail into a property, bound to the message id, for a target such as a JMS broker. */
+export function exportTrail<M extends Portable>(message: M): M {
+  const { bridgeTrail } = message;
+  if (!bridgeTrail) return message;
+  const value = `${message.id};${bridgeTrail.join(",")}`;
+  return {
+    ...message,
+    properties: { ...message.properties, [trailProperty]: { type: "string", value } },
+  };
+}
+
+/**
+ * Reverses `exportTrail`. A JMS producer assigns a new id on every send, so a trail that is bound
+ * to another id was copied by an application and is discarded. Brokers may add a prefix to the id.
+ */
+export function importTrail<M extends Portable>(message: M): M & Trailed {
+  const { [trailProperty]: property, ...properties } = message.properties;
+  if (property?.type !== "string") return message;
+  const [id, marks] = String(property.value).split(";");
+  if (!id || !marks || !message.id?.includes(id)) return { ...message, properties };
+  return { ...message, properties, bridgeTrail: marks.split(",") };
+}
+
+function readTrail(
+  { bridgeTrail = [], burial: deadLetterId }: Trailed,
+  { sourceId }: BridgeRoute,
+  hash: Hash,
+): readonly string[] {
+  // Sending a dead letter back to where it came from is deliberate.
+  if (deadLetterId !== undefined) return [];
+  const last = bridgeTrail.at(-1);
+  if (!last?.startsWith(validAtPrefix)) return bridgeTrail;
+  return last === validAtPrefix + toTrailMark(sourceId, hash) ? bridgeTrail.slice(0, -1) : [];
+}
+
+/**
+ * An SQS queue outside a broker forwards nothing. If its message turns up elsewhere, an application
+ * has sent it there, even if that application copied the `SpanMQ` attribute.
+ */
+function isPlainQueue(endId: string): boolean {
+  return /^arn:[^:]+:sqs:[^:]+:[^:]+:(?!spanmq-)/.test(endId);
+}
