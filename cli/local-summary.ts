@@ -76,7 +76,7 @@ export function formatSummary({ brokers, standIns, environment }: LocalSummary):
 
 function listResources(
   network: string,
-  { id, region, queues, topics }: BrokerDefinition,
+  { id, region, queues, topics, existing = [] }: BrokerDefinition,
   endpoint: string,
 ): Resource[] {
   const addresses = getBrokerAddresses(network, { id, region, account: accountId }, sha256);
@@ -85,6 +85,7 @@ function listResources(
     arns.set("ingress.fifo", addresses.queueArn(addresses.ingressFifoQueue));
   for (const name of queues) arns.set(`queue://${name}`, addresses.queueArn(addresses.queue(name)));
   for (const name of topics) arns.set(`topic://${name}`, addresses.topicArn(addresses.topic(name)));
+  for (const { destination, arn } of existing) arns.set(destination, toLocalArn(arn));
   return [...arns].map(([label, arn]) => describeResource(label, arn, endpoint));
 }
 

@@ -4,6 +4,7 @@ import { createMessageSender } from "../aws/destinations/sender.ts";
 import { createTableIdentity } from "../aws/dynamodb/counters.ts";
 import { createPeerDemandReader } from "../aws/dynamodb/peer-demand.ts";
 import { createDrainInvoker } from "../aws/lambda/drain.ts";
+import { createEventSourceMappings } from "../aws/lambda/mappings.ts";
 import {
   createDynamoClients,
   createLambdaClients,
@@ -29,6 +30,8 @@ export async function create(env: Environment) {
   const { setup, network, broker, own } = environment;
   const sharedPorts = await createSharedPorts(environment);
   const { addressResolver, sqs, sns, dynamo, peerSqs } = sharedPorts;
+  const lambda = createLambdaClients(setup)(own.location.region);
+  const sinks = createPowertoolsSinks(broker, "spanmq-control");
   const ports = {
     ...sharedPorts,
     // The table's id reveals a restore from backup.
@@ -40,19 +43,21 @@ export async function create(env: Environment) {
     resources: createResourceManager({ addressResolver, network, sqs, sns }),
     // SNS subscriptions that SpanMQ did not create.
     foreign: createExternalSubscriptions({ addressResolver, sns }),
+    mappings: createEventSourceMappings({
+      addressResolver,
+      lambda,
+      onError: (error) => sinks.log("warn", "lambda-discovery-failed", { why: String(error) }),
+    }),
     depths: createQueueDepths(addressResolver, sqs),
     // Invokes the dispatch function to reroute waiting messages. That function has the same name as
     // its role.
-    drains: createDrainInvoker(createLambdaClients(setup)(own.location.region), own.dispatchRole),
+    drains: createDrainInvoker(lambda, own.dispatchRole),
     targets: createMessageSender({ addressResolver, sqs, sns, peerSqs }),
     redelivery: createRedeliveryScheduler(sqs),
     handlerTimeoutMs: environment.timeoutSeconds * 1_000,
     clock: Date.now,
   };
-  return createControlHandler(
-    ports,
-    createObserver(createPowertoolsSinks(broker, "spanmq-control")),
-  );
+  return createControlHandler(ports, createObserver(sinks));
 }
 
 const getHandler = createLazy(() => create(process.env));

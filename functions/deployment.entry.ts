@@ -15,6 +15,7 @@ import {
   throttledCallLimits,
 } from "../aws/shared/clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
+import { createExistingTopics } from "../aws/sns/existing-topics.ts";
 import { createQueueDepths } from "../aws/sqs/depths.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
 import { createDeploymentHandler } from "./deployment.ts";
@@ -44,6 +45,7 @@ export async function create(env: Environment) {
     }),
     key: createSigningKeyStore(createSsmClients(setup)(region), own.keyParameter),
     inventory: createResourceInventory({ network, own, sqs, sns }),
+    existingTopics: createExistingTopics(sns),
     depths: createQueueDepths(addressResolver, sqs),
     protection: createDeletionProtection(dynamo, [own.stateTable, own.auditTable]),
     // How long to wait before trusting SQS's report that a queue is empty.

@@ -3,6 +3,7 @@ export { defineNetwork, type NetworkInput } from "../core/config/define-network.
 export type { Network } from "../core/config/network.ts";
 export { JmsBridge } from "./bridge/jms-bridge.ts";
 export type { JmsBridgeProps } from "./bridge/props.ts";
+export { type ExistingDestination, withExisting } from "./config/existing.ts";
 export { loadNetwork } from "./config/network-file.ts";
 export { NetworkError, readNetwork } from "./config/read-network.ts";
 export { AuditTable, type AuditTableProps } from "./constructs/audit-table.ts";

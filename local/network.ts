@@ -68,7 +68,9 @@ export async function startNetwork(
   );
   const runtime = await startRuntime(stacks, {
     ...runtimeOptions,
-    ...(standIns && { prepare: (clientsFor) => createStandIns(configured, stacks, clientsFor) }),
+    // Brokers use their existing resources from the start, so those always get stand-ins.
+    prepare: (clientsFor) =>
+      createStandIns(standIns ? configured : { ...configured, jmsBridges: [] }, stacks, clientsFor),
     onStack: ({ name, template }) =>
       progress(`${brokersByStack.get(name)}: ${Object.keys(template.Resources).length} resources`),
   });

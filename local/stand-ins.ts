@@ -2,11 +2,13 @@ import { CreateTopicCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand } from "@aws-sdk/client-sqs";
 import type { BridgeEnd } from "../core/config/jms-bridge.ts";
 import type { Network } from "../core/config/network.ts";
+import { toExistingResources } from "../core/destination/existing.ts";
+import { isFifoName } from "../core/destination/fifo.ts";
 import type { Clients } from "./endpoints.ts";
 import { accountId } from "./template/resource-type.ts";
 import type { Stack } from "./template/template.ts";
 
-/** Creates an empty queue or topic for each bridge ARN that the stacks do not create themselves. */
+/** Creates an empty queue or topic for each ARN that the stacks do not create themselves. */
 export async function createStandIns(
   network: Network,
   stacks: readonly Stack[],
@@ -17,15 +19,24 @@ export async function createStandIns(
   for (const arn of arns) {
     const [, , service, region = "", , name = ""] = arn.split(":");
     if (stacks.some((stack) => stack.region === region && createsResource(stack, name))) continue;
-    const clients = clientsFor(region);
-    if (service === "sns") await clients.sns.send(new CreateTopicCommand({ Name: name }));
-    else await clients.sqs.send(new CreateQueueCommand({ QueueName: name }));
+    await createStandIn(clientsFor(region), service === "sns", name);
   }
 }
 
-/** Lists the queues and topics that bridges name by ARN, each once. */
-export function listExternalArns({ jmsBridges }: Network): string[] {
+/** A FIFO stand-in accepts messages with or without a deduplication id. */
+async function createStandIn({ sns, sqs }: Clients, isTopic: boolean, name: string): Promise<void> {
+  const fifoAttribute = isTopic ? "FifoTopic" : "FifoQueue";
+  const options = isFifoName(name) && {
+    Attributes: { [fifoAttribute]: "true", ContentBasedDeduplication: "true" },
+  };
+  if (isTopic) await sns.send(new CreateTopicCommand({ Name: name, ...options }));
+  else await sqs.send(new CreateQueueCommand({ QueueName: name, ...options }));
+}
+
+/** Lists the queues and topics that brokers and bridges name by ARN, each once. */
+export function listExternalArns({ brokers, jmsBridges }: Network): string[] {
   const arns = jmsBridges.flatMap(({ source, target }) => [source.arn, target.arn]);
+  arns.push(...brokers.flatMap(({ existing = [] }) => existing.map(({ arn }) => arn)));
   return [...new Set(arns.filter((arn) => arn !== undefined))];
 }
 
@@ -33,7 +44,13 @@ export function listExternalArns({ jmsBridges }: Network): string[] {
 export function useLocalAccount(network: Network): Network {
   return {
     ...network,
-    brokers: network.brokers.map((broker) => ({ ...broker, account: accountId })),
+    brokers: network.brokers.map((broker) => ({
+      ...broker,
+      account: accountId,
+      ...toExistingResources(
+        (broker.existing ?? []).map((each) => ({ ...each, arn: toLocalArn(each.arn) })),
+      ),
+    })),
     jmsBridges: network.jmsBridges.map((bridge) => ({
       ...bridge,
       source: toLocalEnd(bridge.source),

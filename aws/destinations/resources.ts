@@ -1,9 +1,16 @@
 import { CreateTopicCommand, DeleteTopicCommand, type SNSClient } from "@aws-sdk/client-sns";
-import { CreateQueueCommand, DeleteQueueCommand, type SQSClient } from "@aws-sdk/client-sqs";
+import {
+  CreateQueueCommand,
+  DeleteQueueCommand,
+  ListQueueTagsCommand,
+  SetQueueAttributesCommand,
+  type SQSClient,
+} from "@aws-sdk/client-sqs";
 import { toDestinationKey } from "../../core/destination/destination.ts";
+import { findExisting, listExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import type { Resource, ResourceManager } from "../../core/ports/resources.ts";
-import type { AddressResolver, Endpoint } from "../shared/addresses.ts";
+import type { AddressResolver, Endpoint, QueueEndpoint } from "../shared/addresses.ts";
 import { ignoreNotFound } from "../shared/errors.ts";
 
 export interface ResourcesOptions {
@@ -40,20 +47,24 @@ export function createResourceManager({
   return {
     make: async (resource) => {
       const addresses = await addressResolver();
+      if (isExistingResource(addresses, resource)) return;
       const endpoint = getResourceEndpoint(addresses, resource);
       const name = getPhysicalName(endpoint);
       const tags = buildTags(network, addresses, resource, name);
       if (endpoint.service === "sns") return createTopic(sns, name, tags);
-      return createQueue(sqs, name, tags, {
+      await createQueue(sqs, name, tags, {
         ...(isFifoName(name) && fifoAttributes),
         ...(resource.make === "own-queue" && {
           Policy: buildClientQueuePolicy(addresses, endpoint.arn),
         }),
       });
+      if (resource.make === "own-queue") await allowExistingTopics(sqs, addresses, endpoint);
     },
 
     remove: async (resource) => {
-      const endpoint = getResourceEndpoint(await addressResolver(), resource);
+      const addresses = await addressResolver();
+      if (isExistingResource(addresses, resource)) return;
+      const endpoint = getResourceEndpoint(addresses, resource);
       if (endpoint.service === "sns") {
         await sns.send(new DeleteTopicCommand({ TopicArn: endpoint.arn }));
       } else {
@@ -61,6 +72,28 @@ export function createResourceManager({
       }
     },
   };
+}
+
+/** The user's own queues and topics are never created or deleted, whatever a caller asks. */
+function isExistingResource({ own }: AddressResolver, resource: Resource): boolean {
+  return (
+    resource.make === "destination" &&
+    findExisting(own.location, resource.destination) !== undefined
+  );
+}
+
+/** A client queue may be older than an existing topic's entry, so its policy may lack the topic. */
+async function allowExistingTopics(
+  sqs: SQSClient,
+  addresses: AddressResolver,
+  { url, arn }: QueueEndpoint,
+): Promise<void> {
+  if (listExisting(addresses.own.location, "topic").length === 0) return;
+  const { Tags = {} } = await sqs.send(new ListQueueTagsCommand({ QueueUrl: url }));
+  // CloudFormation maintains the policy of a queue without this tag.
+  if (Tags["spanmq:destination"] === undefined) return;
+  const Attributes = { Policy: buildClientQueuePolicy(addresses, arn) };
+  await sqs.send(new SetQueueAttributesCommand({ QueueUrl: url, Attributes }));
 }
 
 /** High-throughput mode, as on all of a broker's FIFO queues. */
@@ -139,6 +172,8 @@ function buildTags(
  * Lets this broker's topics deliver to the queue. Its functions have access through their roles.
  */
 function buildClientQueuePolicy({ own }: AddressResolver, queueArn: string): string {
+  const pattern = own.topicArn(`${own.topic("")}*`);
+  const existing = listExisting(own.location, "topic").map(({ arn }) => arn);
   return JSON.stringify({
     Version: "2012-10-17",
     Statement: [
@@ -147,7 +182,9 @@ function buildClientQueuePolicy({ own }: AddressResolver, queueArn: string): str
         Principal: { Service: "sns.amazonaws.com" },
         Action: "sqs:SendMessage",
         Resource: queueArn,
-        Condition: { ArnLike: { "aws:SourceArn": own.topicArn(`${own.topic("")}*`) } },
+        Condition: {
+          ArnLike: { "aws:SourceArn": existing.length > 0 ? [pattern, ...existing] : pattern },
+        },
       },
     ],
   });

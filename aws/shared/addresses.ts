@@ -2,6 +2,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
 import type { Destination } from "../../core/destination/destination.ts";
+import { findExisting } from "../../core/destination/existing.ts";
 import { buildQueueUrl } from "../../core/destination/location.ts";
 import { type BrokerId, getConnectorName, type LinkId } from "../../core/ids.ts";
 import type { Hash } from "../../core/message/message.ts";
@@ -88,9 +89,9 @@ export function createAddressResolver(config: AddressConfig, hash: Hash): Addres
     topicOf: (topic) => ({
       service: "sns",
       region: own.location.region,
-      arn: own.topicArn(own.resourceName(topic)),
+      arn: findExisting(own.location, topic)?.arn ?? own.topicArn(own.resourceName(topic)),
     }),
-    queueOf: (queue) => getQueueEndpoint(own, getQueueName(own, queue)),
+    queueOf: (queue) => resolveQueue(own, queue),
     inbound,
     undelivered,
     isManagedSubscriber: (arn) =>
@@ -116,6 +117,11 @@ function resolveTarget(resolver: AddressResolver, target: Target): Endpoint | un
     default:
       return target satisfies never;
   }
+}
+
+function resolveQueue(own: Addresses, queue: DrainableQueue): QueueEndpoint {
+  const existing = queue.to === "queue" && findExisting(own.location, queue.destination);
+  return existing ? parseQueueArn(existing.arn) : getQueueEndpoint(own, getQueueName(own, queue));
 }
 
 function getQueueName(own: Addresses, queue: DrainableQueue): string {

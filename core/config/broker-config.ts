@@ -1,4 +1,5 @@
 import type { DestinationKey } from "../destination/destination.ts";
+import { getSharedExisting } from "../destination/existing.ts";
 import type { BrokerLocation } from "../destination/location.ts";
 import type { VirtualConfig } from "../destination/virtual.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
@@ -105,9 +106,15 @@ const serializedConfigs = new WeakMap<SharedConfig, string>();
 
 function serializeUncached({ brokers, connectors }: SharedConfig): string {
   return JSON.stringify({
-    brokers: serializeAndSort(brokers),
+    brokers: serializeAndSort(brokers.map(toSharedLocation)),
     connectors: serializeAndSort(connectors.map(normalizeLists)),
   });
+}
+
+/** Leaves out what only the broker itself knows: its existing queues. */
+export function toSharedLocation(broker: BrokerLocation): BrokerLocation {
+  const { id, region, account } = broker;
+  return { id, region, account, ...getSharedExisting(broker) };
 }
 
 function serializeAndSort(items: readonly object[]): readonly string[] {

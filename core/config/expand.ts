@@ -5,6 +5,11 @@ import {
   toDestinationKey,
 } from "../destination/destination.ts";
 import { getDurableQueueName, getSubscriberQueueName } from "../destination/durable-queue.ts";
+import {
+  type ExistingResource,
+  type ExistingResources,
+  toExistingResources,
+} from "../destination/existing.ts";
 import { isFifo } from "../destination/fifo.ts";
 import { type BrokerId, brokerId, linkId } from "../ids.ts";
 import type { DeadLetterStrategy } from "../policy/dead-letters.ts";
@@ -165,7 +170,8 @@ export function withFifoLanes(
 export function listDeclaredDestinations(
   { queues, topics, consumers }: BrokerFile,
   bridged: readonly Destination[],
-): Pick<BrokerConfig, "queues" | "topics" | "removedDestinations" | "spanmqTopics"> {
+): Pick<BrokerConfig, "queues" | "topics" | "removedDestinations" | "spanmqTopics"> &
+  ExistingResources {
   const consumed = consumers.map(({ destination }) => toDestination(destination));
   const entries = [
     ...queues.map((entry) => parseEntry(entry, "queue")),
@@ -181,6 +187,10 @@ export function listDeclaredDestinations(
   return {
     queues: listUniqueNames(destinations, "queue"),
     topics: listUniqueNames(destinations, "topic"),
+    ...toExistingResources([
+      ...queues.flatMap((entry) => parseExisting(entry, "queue")),
+      ...topics.flatMap((entry) => parseExisting(entry, "topic")),
+    ]),
     ...(removedDestinations.length > 0 && { removedDestinations }),
     ...(spanmqTopics.length > 0 && {
       spanmqTopics: spanmqTopics.map((name) => toDestination(name, "topic").name),
@@ -194,6 +204,16 @@ function parseEntry(
 ): { readonly destination: Destination; readonly removed: boolean } {
   const { name, removed } = typeof entry === "string" ? { name: entry, removed: false } : entry;
   return { destination: toDestination(name, kind), removed };
+}
+
+function parseExisting(
+  entry: BrokerFile["queues" | "topics"][number],
+  kind: "queue" | "topic",
+): ExistingResource[] {
+  if (typeof entry === "string" || entry.arn === undefined) return [];
+  const { name, arn, encryptionKey } = entry;
+  const destination = toDestinationKey(toDestination(name, kind));
+  return [{ destination, arn, ...(encryptionKey && { encryptionKey }) }];
 }
 
 function listUniqueNames(destinations: readonly Destination[], kind: "queue" | "topic"): string[] {

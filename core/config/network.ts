@@ -1,14 +1,17 @@
+import type { ExistingResources } from "../destination/existing.ts";
 import type { BrokerId } from "../ids.ts";
 import type { BrokerConfig, NetworkConnector } from "./broker-config.ts";
+import { toSharedLocation } from "./broker-config.ts";
 import type { JmsBridgeConfig } from "./jms-bridge.ts";
 import type { ConfigWarning } from "./warnings/warning.ts";
 
 /** A broker with its defaults filled in. */
 export interface BrokerDefinition
-  extends Omit<
-    BrokerConfig,
-    "network" | "broker" | "brokers" | "connectors" | "jmsBridges" | "headerEncoding"
-  > {
+  extends ExistingResources,
+    Omit<
+      BrokerConfig,
+      "network" | "broker" | "brokers" | "connectors" | "jmsBridges" | "headerEncoding"
+    > {
   readonly id: BrokerId;
   readonly region: string;
   readonly account: string;
@@ -35,14 +38,17 @@ export function getBrokerConfig(
       `network ${network} has no broker ${broker}: it has ` +
         `${brokers.map(({ id }) => id).join(", ")}`,
     );
-  const { id: _id, region: _region, account: _account, ...settings } = definition;
+  const { id: _id, region: _region, account: _account, existing, ...settings } = definition;
   const jmsBridges = allBridges.filter(
     ({ owner, target }) => owner === broker || target.broker === broker,
   );
   return {
     network,
     broker,
-    brokers: brokers.map(({ id, region, account }) => ({ id, region, account })),
+    brokers: brokers.map((each) => ({
+      ...toSharedLocation(each),
+      ...(each === definition && existing && { existing }),
+    })),
     connectors,
     ...settings,
     jmsBridges,

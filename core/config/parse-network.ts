@@ -19,6 +19,7 @@ import { normalizeInput } from "./normalize-input.ts";
 import { type BrokerFile, type NetworkFile, networkSchema } from "./schema/network.ts";
 import { validateBridges } from "./validation/bridges.ts";
 import { findDuplicateDeclarations } from "./validation/duplicates.ts";
+import { validateExisting } from "./validation/existing.ts";
 import type { ConfigFault } from "./validation/fault.ts";
 import type { EditDistance } from "./validation/nearest-name.ts";
 import { readOutline } from "./validation/outline.ts";
@@ -57,7 +58,7 @@ export function parseNetwork(
   const parsed = networkSchema.safeParse(input);
   const faults = [
     ...(parsed.success
-      ? findMissingAccounts(parsed.data, account)
+      ? [...findMissingAccounts(parsed.data, account), ...validateExisting(parsed.data)]
       : toConfigFaults(input, parsed.error.issues, distance)),
     ...validateTopology(readOutline(input), distance),
     ...findDuplicateDeclarations(input),

@@ -1,5 +1,6 @@
 import type { BrokerId } from "../ids.ts";
 import type { Destination } from "./destination.ts";
+import { findExisting } from "./existing.ts";
 import { getLaneName } from "./fifo.ts";
 import { type BrokerLocation, buildArn, buildQueueUrl } from "./location.ts";
 import { type PhysicalKind, resourcePrefix, toPhysicalName } from "./physical-name.ts";
@@ -75,8 +76,12 @@ export function getBrokerAddresses(
     /** A consumer's private queue, or the queue of a client's topic subscription. */
     clientQueue,
     temporary,
-    /** The name of the SQS queue or SNS topic that implements a destination. */
+    /** The name of the SQS queue or SNS topic that SpanMQ would create for a destination. */
     resourceName,
+    /** The ARN of the queue or topic that implements a destination. It may be an existing one. */
+    destinationArn: (destination: Destination): string =>
+      findExisting(location, destination)?.arn ??
+      buildArn(destination.kind === "topic" ? "sns" : "sqs", location, resourceName(destination)),
     queueArn: (name: string) => buildArn("sqs", location, name),
     queueUrl: (name: string) => buildQueueUrl(location, name),
     topicArn: (name: string) => buildArn("sns", location, name),

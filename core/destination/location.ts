@@ -1,7 +1,8 @@
 import type { BrokerId } from "../ids.ts";
+import type { ExistingResources } from "./existing.ts";
 
-/** The AWS region and account of a broker. */
-export interface BrokerLocation {
+/** The AWS region and account of a broker, and the existing resources that it uses. */
+export interface BrokerLocation extends ExistingResources {
   readonly id: BrokerId;
   readonly region: string;
   /** Twelve digits. */

@@ -1,5 +1,6 @@
 import type { Addresses } from "./addresses.ts";
-import type { Destination } from "./destination.ts";
+import { type Destination, toDestination } from "./destination.ts";
+import { listExisting } from "./existing.ts";
 import { decodePhysicalName } from "./physical-name.ts";
 
 /**
@@ -11,6 +12,8 @@ export function parseTopicArn(
   { location, topicArn }: Addresses,
   arn: string,
 ): Destination | undefined {
+  const existing = listExisting(location, "topic").find((topic) => topic.arn === arn);
+  if (existing) return toDestination(existing.destination);
   const physicalName = arn.slice(arn.lastIndexOf(":") + 1);
   const decoded = decodePhysicalName(physicalName);
   const isBrokerTopic =

@@ -1,3 +1,4 @@
+import type { BrokerConfig } from "../config/broker-config.ts";
 import type { Destination } from "../destination/destination.ts";
 import type { SubscriptionTarget } from "../routing/plan.ts";
 
@@ -28,4 +29,10 @@ export interface ExternalSubscriptions {
    * topic with more than a few hundred. Throws if the listing fails.
    */
   list(topic: Destination): Promise<readonly string[]>;
+}
+
+/** The topics that a broker uses but does not own. */
+export interface ExistingTopics {
+  /** Removes the broker's own subscriptions from them, and no others. Idempotent. */
+  unsubscribeAll(config: BrokerConfig): Promise<void>;
 }

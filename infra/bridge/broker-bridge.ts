@@ -3,9 +3,11 @@ import { Construct } from "constructs";
 import { type BridgeEnd, type JmsBridgeConfig, readsTopic } from "../../core/config/jms-bridge.ts";
 import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
+import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import type { BrokerResources } from "../broker/resources.ts";
 import type { Topology } from "../config/topology.ts";
 import type { Permission } from "../constructs/function.ts";
+import { getKeyPermission } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
 import { rowReadActions } from "../iam/scopes.ts";
 import { BridgeTransfer, type BridgeTransferProps } from "./bridge-transfer.ts";
@@ -50,6 +52,9 @@ export class BrokerBridge extends Construct {
       permissions: [
         { actions: consumeActions, resources: [source.queueArn] },
         getSendPermission(target.arn),
+        getKeyPermission(
+          [bridge.source, bridge.target].map((end) => findExistingEnd(topology, end)),
+        ),
         { actions: rowReadActions, resources: [local.tableArn(local.stateTable)] },
         { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
       ],
@@ -64,8 +69,7 @@ export class BrokerBridge extends Construct {
     timeoutSeconds,
   }: BrokerBridgeProps): BridgeTransferProps["source"] {
     const { source } = bridge;
-    const toArn = readsTopic(bridge) ? local.topicArn : local.queueArn;
-    const arn = source.arn ?? toArn(local.resourceName(source.destination));
+    const arn = source.arn ?? local.destinationArn(source.destination);
     const destination =
       source.arn === undefined
         ? toDestinationKey(source.destination)
@@ -98,7 +102,7 @@ export function resolveBridgeTarget(
   const targetBroker = getAddresses(end.broker);
   const isTopic = end.destination.kind === "topic";
   const arn = isTopic
-    ? targetBroker.topicArn(targetBroker.resourceName(end.destination))
+    ? targetBroker.destinationArn(end.destination)
     : targetBroker.queueArn(targetBroker.ingressQueue);
   return { arn, destination: toDestinationKey(end.destination), ingress: !isTopic };
 }
@@ -117,4 +121,8 @@ export function getSendPermission(arn: string): Permission {
         : ["sqs:SendMessage", "sqs:GetQueueAttributes"],
     resources: [arn],
   };
+}
+
+function findExistingEnd({ getAddresses }: Topology, end: BridgeEnd): ExistingResource | undefined {
+  return end.broker && findExisting(getAddresses(end.broker).location, end.destination);
 }

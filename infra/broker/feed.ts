@@ -8,9 +8,9 @@ import {
   createCrashRedrivePolicy,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
+import { getTopicSources } from "../iam/existing.ts";
 import { allowTopics, denyOthers } from "../iam/policies.ts";
 import { receiveActions } from "../iam/roles.ts";
-import { getTopicArnPattern } from "../iam/scopes.ts";
 
 export interface FeedProps {
   readonly local: Addresses;
@@ -66,7 +66,7 @@ export function restrictFeedAccess(
   { feed, name, deadLetters, deadLettersName }: FeedQueues,
 ): void {
   const resource = local.queueArn(name);
-  const topics = getTopicArnPattern(local);
+  const topics = getTopicSources(local);
   feed.addToResourcePolicy(allowTopics(resource, topics, []));
   feed.addToResourcePolicy(denyOthers("sqs:SendMessage", resource, { topics }));
   deadLetters.addToResourcePolicy(allowTopics(local.queueArn(deadLettersName), topics, []));

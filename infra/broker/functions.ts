@@ -6,6 +6,7 @@ import { getDepthLagSeconds } from "../config/depth-lag.ts";
 import type { Topology } from "../config/topology.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import { BrokerFunction, type Permission } from "../constructs/function.ts";
+import { getExistingPermissions } from "../iam/existing.ts";
 import {
   getControlPermissions,
   getDeploymentPermissions,
@@ -46,18 +47,27 @@ export class Functions extends Construct {
     this.dispatch = this.#createFunction("Dispatch", config, {
       memorySize: 512,
       timeoutSeconds,
-      permissions: getDispatchPermissions(topology),
+      permissions: [
+        ...getDispatchPermissions(topology),
+        ...getExistingPermissions(topology, "dispatch"),
+      ],
     });
     this.control = this.#createFunction("Control", config, {
       memorySize: 512,
       timeoutSeconds,
-      permissions: getControlPermissions(topology),
+      permissions: [
+        ...getControlPermissions(topology),
+        ...getExistingPermissions(topology, "control"),
+      ],
     });
     this.deployment = this.#createFunction("Deployment", config, {
       memorySize: 256,
       // It waits for SQS depth counts to settle. The CDK provider that calls it has 900 seconds.
       timeoutSeconds: 840,
-      permissions: getDeploymentPermissions(topology),
+      permissions: [
+        ...getDeploymentPermissions(topology),
+        ...getExistingPermissions(topology, "deployment"),
+      ],
       environment: {
         // The timeout of dispatch and control, not of this function. It tells the deployment
         // handler how long their invocations can still be running.
@@ -85,7 +95,9 @@ export class Functions extends Construct {
         SPANMQ_NETWORK: config.network,
         SPANMQ_BROKER: config.broker,
         // The region and account of every broker.
-        SPANMQ_PLACES: Stack.of(this).toJsonString(config.brokers),
+        SPANMQ_PLACES: Stack.of(this).toJsonString(
+          config.brokers.map(({ id, region, account }) => ({ id, region, account })),
+        ),
         SPANMQ_TIMEOUT_SECONDS: String(options.timeoutSeconds),
         POWERTOOLS_METRICS_NAMESPACE: "SpanMQ",
         POWERTOOLS_SERVICE_NAME: `spanmq-${name}`,

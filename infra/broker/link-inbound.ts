@@ -12,8 +12,8 @@ import {
   getFifoVisibilitySeconds,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
+import { getTopicSources } from "../iam/existing.ts";
 import { allowRoles, allowTopics, denyOthers } from "../iam/policies.ts";
-import { getTopicArnPattern } from "../iam/scopes.ts";
 
 export interface LinkInboundProps {
   readonly topology: Topology;
@@ -92,15 +92,12 @@ export class LinkInbound extends Construct {
     // FIFO topics never deliver here directly. The peer's dispatch function forwards for them.
     if (!fifo)
       queue.addToResourcePolicy(
-        allowTopics(resource, getTopicArnPattern(peer), [
-          peer.location.region,
-          local.location.region,
-        ]),
+        allowTopics(resource, getTopicSources(peer), [peer.location.region, local.location.region]),
       );
     queue.addToResourcePolicy(
       denyOthers("sqs:SendMessage", resource, {
         roleArns,
-        ...(!fifo && { topics: getTopicArnPattern(peer) }),
+        ...(!fifo && { topics: getTopicSources(peer) }),
       }),
     );
     addQueueEventSource(this, `${idPrefix}Batches`, {

@@ -3,8 +3,8 @@ import { Construct } from "constructs";
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import type { Topology } from "../config/topology.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
+import { getTopicSources } from "../iam/existing.ts";
 import { allowTopics } from "../iam/policies.ts";
-import { getTopicArnPattern } from "../iam/scopes.ts";
 
 export interface LinkUndeliveredProps {
   readonly topology: Topology;
@@ -31,7 +31,7 @@ export class LinkUndelivered extends Construct {
     const queueName = local.undeliveredQueue(connector.name);
     this.queue = createBrokerQueue(this, "Queue", { queueName });
     this.queue.addToResourcePolicy(
-      allowTopics(local.queueArn(queueName), getTopicArnPattern(local), []),
+      allowTopics(local.queueArn(queueName), getTopicSources(local), []),
     );
     explainNoDeadLetters(
       this.queue,

@@ -2,6 +2,7 @@ import { Annotations, type Stack } from "aws-cdk-lib";
 import { RegionInfo } from "aws-cdk-lib/region-info";
 import type { IConstruct } from "constructs";
 import { closest } from "fastest-levenshtein";
+import { describeOwnerStatement, listOwnerStatements } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
 import { type ConfigWarning, describeConfigWarning } from "../../core/config/warnings/warning.ts";
 
@@ -13,6 +14,8 @@ const reportedByApp = new WeakMap<IConstruct, Set<string>>();
  */
 export function reportNetworkWarnings(stack: Stack, network: Network): void {
   reportWarnings(stack, network.warnings);
+  for (const statement of listOwnerStatements(network))
+    warnOnce(stack, "existing-resource-policy", describeOwnerStatement(statement));
   const knownRegions = RegionInfo.regions.map(({ name }) => name);
   for (const { id, region } of network.brokers) {
     if (knownRegions.includes(region)) continue;

@@ -1,6 +1,6 @@
 import { Duration, Stack } from "aws-cdk-lib";
 import { Alarm, ComparisonOperator, Stats, TreatMissingData } from "aws-cdk-lib/aws-cloudwatch";
-import type { Queue } from "aws-cdk-lib/aws-sqs";
+import type { IQueue } from "aws-cdk-lib/aws-sqs";
 
 /** Creates an alarm on the age of each watched queue's oldest message, if a threshold is given. */
 export class BacklogAlarms {
@@ -15,7 +15,7 @@ export class BacklogAlarms {
     this.#afterSeconds = afterSeconds;
   }
 
-  watch(...queues: readonly (Queue | undefined)[]): void {
+  watch(...queues: readonly (IQueue | undefined)[]): void {
     const seconds = this.#afterSeconds;
     if (seconds === undefined) return;
     for (const queue of queues) if (queue) this.all.push(createAgeAlarm(queue, seconds));
@@ -23,7 +23,7 @@ export class BacklogAlarms {
 }
 
 /** A message's age restarts at zero when the broker resends it to outlast SQS retention. */
-function createAgeAlarm(queue: Queue, afterSeconds: number): Alarm {
+function createAgeAlarm(queue: IQueue, afterSeconds: number): Alarm {
   return new Alarm(queue, "Waiting", {
     metric: queue.metricApproximateAgeOfOldestMessage({
       period: Duration.minutes(1),

@@ -1,10 +1,11 @@
 import type { Duration } from "aws-cdk-lib";
 import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import type { IFunction } from "aws-cdk-lib/aws-lambda";
-import type { CfnQueue, DeadLetterQueue, Queue } from "aws-cdk-lib/aws-sqs";
+import { type CfnQueue, type DeadLetterQueue, type IQueue, Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
+import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import {
@@ -13,6 +14,7 @@ import {
   explainNoDeadLetters,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
+import { withKeyGrant } from "../iam/existing.ts";
 import {
   consumeActions,
   getTimeoutSeconds,
@@ -53,19 +55,31 @@ export interface DeclaredQueueProps extends DeclaredQueueOptions {
  * orders.addConsumer(billing, { maxConcurrency: 10 });
  */
 export class DeclaredQueue extends Construct {
-  /** The underlying SQS queue. */
-  readonly queue: Queue;
+  /** The underlying SQS queue, whether the stack creates it or it is an existing one. */
+  readonly resource: IQueue;
+  readonly #existing: ExistingResource | undefined;
+  readonly #arn: string;
   readonly #props: DeclaredQueueProps;
 
   constructor(scope: Construct, id: string, props: DeclaredQueueProps) {
     super(scope, id);
     this.#props = props;
+    const destination = { kind: "queue", name: props.name } as const;
+    this.#existing = findExisting(props.local.location, destination);
+    this.#arn = props.local.destinationArn(destination);
+    if (this.#existing) {
+      this.resource = Queue.fromQueueAttributes(this, "Existing", {
+        queueArn: this.#arn,
+        fifo: isFifoName(props.name),
+      });
+      return;
+    }
     if (props.deadLetterQueue && props.deadLetterQueue.queue.fifo !== isFifoName(props.name))
       throw new Error(
         `queue ${props.name}: a queue and its deadLetterQueue must ` +
           "both be FIFO or both be standard",
       );
-    this.queue = createBrokerQueue(this, "Queue", {
+    this.resource = createBrokerQueue(this, "Queue", {
       queueName: props.local.queue(props.name),
       visibilitySeconds: props.visibilityTimeout?.toSeconds(),
       deadLetterQueue: props.deadLetterQueue,
@@ -76,6 +90,12 @@ export class DeclaredQueue extends Construct {
     );
   }
 
+  /** The SQS queue that the stack creates. Throws for an existing queue: use `resource`. */
+  get queue(): Queue {
+    if (this.resource instanceof Queue) return this.resource;
+    throw new Error(`the stack does not create queue ${this.#props.name}: use .resource instead`);
+  }
+
   /**
    * Grants permission to connect with the SpanMQ client and to send, both to this queue and to the
    * broker's ingress queue, from which messages are routed.
@@ -84,16 +104,13 @@ export class DeclaredQueue extends Construct {
    */
   grantSend(grantee: IGrantable): Grant {
     const { local, name } = this.#props;
-    const queues = [
-      local.queue(name),
-      isFifoName(name) ? local.ingressFifoQueue : local.ingressQueue,
-    ];
+    const ingress = isFifoName(name) ? local.ingressFifoQueue : local.ingressQueue;
     const sendGrant = Grant.addToPrincipal({
       grantee,
       actions: ["sqs:SendMessage", "sqs:GetQueueUrl"],
-      resourceArns: queues.map(local.queueArn),
+      resourceArns: [this.#arn, local.queueArn(ingress)],
     });
-    return sendGrant.combine(grantConnect(grantee, local));
+    return withKeyGrant(sendGrant, grantee, this.#existing).combine(grantConnect(grantee, local));
   }
 
   /**
@@ -104,18 +121,20 @@ export class DeclaredQueue extends Construct {
    * @param grantee The consumer's function or role.
    */
   grantConsume(grantee: IGrantable): Grant {
-    const { local, name } = this.#props;
-    return grantClientConsume(grantee, local, [local.queue(name)]);
+    const grant = grantClientConsume(grantee, this.#props.local, [this.#arn]);
+    return withKeyGrant(grant, grantee, this.#existing);
   }
 
   /**
    * Prepares the queue for a Lambda event source that you create yourself. Raises the visibility
-   * timeout if necessary and sets a redrive policy. `addConsumer` does this for you.
+   * timeout if necessary and sets a redrive policy. `addConsumer` does this for you. An existing
+   * queue is left unchanged.
    *
    * @param timeoutSeconds The function's timeout.
    * @param batchWindowSeconds The event source's batching window.
    */
   configureForLambda(timeoutSeconds: number, batchWindowSeconds = 0): void {
+    if (this.#existing) return;
     const { deadLetters, deadLetterQueue } = this.#props;
     const resource = this.queue.node.defaultChild as CfnQueue;
     resource.visibilityTimeout = Math.max(
@@ -143,19 +162,20 @@ export class DeclaredQueue extends Construct {
   ): void {
     const { local, name, declareConsumer } = this.#props;
     this.configureForLambda(getTimeoutSeconds(consumer));
-    const queueArn = local.queueArn(local.queue(name));
+    const queueArn = this.#arn;
     // The mapping lives in the consumer's stack, so the broker's stack does not depend on it.
     const eventSource = addQueueEventSource(consumer, `Batches-${local.queue(name)}`, {
       queueArn,
       consumer,
       maxConcurrency,
     });
-    eventSource.node.addDependency(this.queue);
-    Grant.addToPrincipal({
+    eventSource.node.addDependency(this.resource);
+    const grant = Grant.addToPrincipal({
       grantee: consumer,
       actions: [...consumeActions],
       resourceArns: [queueArn],
-    }).applyBefore(eventSource);
+    });
+    withKeyGrant(grant, consumer, this.#existing).applyBefore(eventSource);
     declareConsumer({ destination: `queue://${name}`, count, priority });
   }
 }

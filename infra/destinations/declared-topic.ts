@@ -5,8 +5,10 @@ import { LambdaSubscription } from "aws-cdk-lib/aws-sns-subscriptions";
 import { Construct } from "constructs";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
+import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { maxTopicBytes } from "../constructs/queue.ts";
+import { withKeyGrant } from "../iam/existing.ts";
 import { grantClientConsume, grantConnect } from "../iam/grants.ts";
 
 export interface DeclaredTopicProps {
@@ -26,8 +28,9 @@ export interface DeclaredTopicProps {
  * prices.addConsumer(ticker);
  */
 export class DeclaredTopic extends Construct {
-  /** The underlying SNS topic. */
-  readonly topic: Topic;
+  /** The underlying SNS topic, whether the stack creates it or it is an existing one. */
+  readonly resource: ITopic;
+  readonly #existing: ExistingResource | undefined;
   readonly #props: DeclaredTopicProps;
   /** The same topic by its computed ARN, so that other stacks can subscribe without an export. */
   readonly #importedTopic: ITopic;
@@ -35,7 +38,19 @@ export class DeclaredTopic extends Construct {
   constructor(scope: Construct, id: string, props: DeclaredTopicProps) {
     super(scope, id);
     this.#props = props;
-    this.topic = new Topic(this, "Topic", {
+    const { local, name } = props;
+    const destination = { kind: "topic", name } as const;
+    this.#existing = findExisting(local.location, destination);
+    this.#importedTopic = Topic.fromTopicArn(
+      this,
+      local.topic(name),
+      local.destinationArn(destination),
+    );
+    if (this.#existing) {
+      this.resource = this.#importedTopic;
+      return;
+    }
+    this.resource = new Topic(this, "Topic", {
       topicName: props.local.topic(props.name),
       enforceSSL: true,
       ...(isFifoName(props.name) && {
@@ -44,8 +59,12 @@ export class DeclaredTopic extends Construct {
       }),
     });
     (this.topic.node.defaultChild as CfnTopic).maximumMessageSize = maxTopicBytes;
-    const topicName = props.local.topic(props.name);
-    this.#importedTopic = Topic.fromTopicArn(this, topicName, props.local.topicArn(topicName));
+  }
+
+  /** The SNS topic that the stack creates. Throws for an existing topic: use `resource`. */
+  get topic(): Topic {
+    if (this.resource instanceof Topic) return this.resource;
+    throw new Error(`the stack does not create topic ${this.#props.name}: use .resource instead`);
   }
 
   /**
@@ -54,12 +73,13 @@ export class DeclaredTopic extends Construct {
    * @param grantee The publisher's function or role, in any stack.
    */
   grantSend(grantee: IGrantable): Grant {
-    const { local, name } = this.#props;
-    return Grant.addToPrincipal({
+    const { local } = this.#props;
+    const grant = Grant.addToPrincipal({
       grantee,
       actions: ["sns:Publish"],
-      resourceArns: [local.topicArn(local.topic(name))],
-    }).combine(grantConnect(grantee, local));
+      resourceArns: [this.#importedTopic.topicArn],
+    });
+    return withKeyGrant(grant, grantee, this.#existing).combine(grantConnect(grantee, local));
   }
 
   /**
@@ -89,9 +109,8 @@ export class DeclaredTopic extends Construct {
           'configuration ("consumers": [{ "destination": ' +
           `"topic://${name}" }])`,
       );
-    this.#importedTopic
-      .addSubscription(new LambdaSubscription(consumer))
-      .node.addDependency(this.topic);
+    const subscription = this.#importedTopic.addSubscription(new LambdaSubscription(consumer));
+    if (!this.#existing) subscription.node.addDependency(this.topic);
     declareConsumer({ destination: `topic://${name}`, count: 1, priority: 0 });
   }
 }

@@ -5,9 +5,9 @@ import type { Addresses } from "../../core/destination/addresses.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import type { Topology } from "../config/topology.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
+import { getTopicSources } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
 import { allowTopics } from "../iam/policies.ts";
-import { getTopicArnPattern } from "../iam/scopes.ts";
 
 export interface DurableSubscriptionProps {
   readonly local: Addresses;
@@ -36,7 +36,7 @@ export class DurableSubscription extends Construct {
     const queueName = local.clientQueue(ownQueue);
     this.#queueArn = local.queueArn(queueName);
     this.queue = createBrokerQueue(this, "Queue", { queueName });
-    this.queue.addToResourcePolicy(allowTopics(this.#queueArn, getTopicArnPattern(local), []));
+    this.queue.addToResourcePolicy(allowTopics(this.#queueArn, getTopicSources(local), []));
     explainNoDeadLetters(
       this.queue,
       "Messages must wait here until the durable subscriber receives them.",

@@ -19,19 +19,19 @@ const clientReadCondition = restrictToPartitions(
 );
 
 /**
- * Lets a SpanMQ client consume from `queues` and from the broker's client queues, which each serve
+ * Lets a SpanMQ client consume from the queues and from the broker's client queues, which each serve
  * one consumer or subscription. It may also send expired messages to the broker's ingress queue, so
  * that the broker dead-letters them.
  */
 export function grantClientConsume(
   grantee: IGrantable,
   local: Addresses,
-  queues: readonly string[] = [],
+  queueArns: readonly string[] = [],
 ): Grant {
   const consumeGrant = Grant.addToPrincipal({
     grantee,
     actions: [...consumeActions],
-    resourceArns: [...queues.map(local.queueArn), getClientQueueArnPattern(local)],
+    resourceArns: [...queueArns, getClientQueueArnPattern(local)],
   });
   const ingressGrant = Grant.addToPrincipal({
     grantee,

@@ -40,7 +40,7 @@ export function allowRoles({
  */
 export function allowTopics(
   resource: string,
-  topics: string,
+  topics: string | readonly string[],
   regions: readonly string[],
 ): PolicyStatement {
   return new PolicyStatement({
@@ -59,7 +59,7 @@ export function allowTopics(
 export function denyOthers(
   action: string,
   resource: string,
-  except: { readonly roleArns?: readonly string[]; readonly topics?: string },
+  except: { readonly roleArns?: readonly string[]; readonly topics?: string | readonly string[] },
 ): PolicyStatement {
   return new PolicyStatement({
     sid: "DenyOthers",

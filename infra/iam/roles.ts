@@ -121,6 +121,7 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
       resources: [getTopicArnPattern(local)],
     },
     // These actions do not support resource-level permissions.
+    { actions: ["lambda:ListEventSourceMappings"], resources: ["*"] },
     { actions: ["sns:SetSubscriptionAttributes", "sns:Unsubscribe"], resources: ["*"] },
     { actions: ["sns:Publish"], resources: [local.topicArn(local.advisoryTopic)] },
     { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },

@@ -196,7 +196,7 @@ export class BrokerStack extends Stack {
         ...options,
         ...this.#getDestinationProps(name),
       });
-    if (!existing) this.#backlogAlarms.watch(declared.queue);
+    if (!existing) this.#backlogAlarms.watch(declared.resource);
     this.#checkName("queues", name);
     this.#queues.set(name, declared);
     return declared;
@@ -281,7 +281,7 @@ export class BrokerStack extends Stack {
     const topology = this.#topology;
     const { config } = topology;
     allowCrossAccountBridges(
-      { ingress: this.resources.ingress, getTopic: (name) => this.topic(name).topic },
+      { ingress: this.resources.ingress, getTopic: (name) => this.topic(name).resource },
       topology,
     );
     const sources = new Construct(this, "JmsBridgeSources");

@@ -6,6 +6,7 @@ export interface EventSources {
   /** Registers a mapping. `run` starts its poller, and is called each time it is enabled. */
   add(source: DeclaredSource, run: () => RunningEventSource): void;
   find(functionArn: string, queueArn: string): readonly Mapping[];
+  listInRegion(region: string): readonly (Mapping & { readonly EventSourceArn: string })[];
   setEnabled(id: string, enabled: boolean): Mapping;
   /** Aborts long polls and waits for running batches, including those of disabled mappings. */
   stop(): Promise<void>;
@@ -43,6 +44,10 @@ export function createEventSources(): EventSources {
       registrations
         .filter(({ source }) => source.functionArn === functionArn && source.queueArn === queueArn)
         .map(toMapping),
+    listInRegion: (region) =>
+      registrations
+        .filter(({ source }) => source.queueArn.split(":")[3] === region)
+        .map((each) => ({ ...toMapping(each), EventSourceArn: each.source.queueArn })),
     setEnabled(id, enabled) {
       const registration = registrations[Number(id)];
       if (!registration)

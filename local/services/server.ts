@@ -105,6 +105,8 @@ function handleMappingRequest(
 ): object {
   if (method === "PUT") return sources.setEnabled(id, payload?.Enabled === true);
   const query = new URL(url, "http://lambda").searchParams;
+  if (!query.has("FunctionName") && !query.has("EventSourceArn"))
+    return { EventSourceMappings: sources.listInRegion(region) };
   return {
     EventSourceMappings: sources.find(
       toFunctionArn(query.get("FunctionName") ?? "", region),

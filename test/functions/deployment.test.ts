@@ -43,6 +43,7 @@ function setUpHandler() {
     key,
     inventory,
     depths,
+    existingTopics: { unsubscribeAll: async () => {} },
     protection,
     clock,
     sleep,

@@ -3,6 +3,7 @@ import { listFeedLanes } from "../../config/feeds.ts";
 import { hasFifoIngress, listLinkLanes } from "../../config/fifo-lanes.ts";
 import { readsTopic } from "../../config/jms-bridge.ts";
 import type { Addresses } from "../../destination/addresses.ts";
+import { isExisting } from "../../destination/existing.ts";
 
 /** The physical names of a broker's queues that can hold messages. */
 export interface StackQueues {
@@ -17,7 +18,7 @@ export interface StackQueues {
  * concern the broker itself.
  */
 export function listStackQueues(config: BrokerConfig, addresses: Addresses): StackQueues {
-  const { broker, connectors, queues, consumers, jmsBridges = [] } = config;
+  const { broker, connectors, consumers, jmsBridges = [] } = config;
   const hasFifo = hasFifoIngress(config);
   // A link has a standard lane and may have a FIFO lane. Each lane has its own queues.
   const listLanes = (localEnd: "from" | "to") =>
@@ -41,7 +42,7 @@ export function listStackQueues(config: BrokerConfig, addresses: Addresses): Sta
       ...jmsBridges
         .filter(({ owner }) => owner === broker)
         .map(({ name }) => addresses.bridgeQueue(name, "undelivered")),
-      ...queues.map(addresses.queue),
+      ...listOwnedQueues(config).map(addresses.queue),
       ...consumers.flatMap(({ ownQueue }) =>
         ownQueue === undefined ? [] : [addresses.clientQueue(ownQueue)],
       ),
@@ -60,4 +61,21 @@ export function listDeletedQueues(
   const listDeleted = (group: keyof StackQueues) =>
     oldQueues[group].filter((queue) => !newQueues[group].includes(queue));
   return { fed: listDeleted("fed"), resting: listDeleted("resting") };
+}
+
+/** Lists the JMS names of the declared queues, except existing ones, which outlive the stack. */
+export function listOwnedQueues(config: BrokerConfig): string[] {
+  return config.queues.filter((name) => !isExisting(config, { kind: "queue", name }));
+}
+
+/** Lists the broker's own queues that nothing would read once existing queues take their names. */
+export function listReplacedQueues(
+  before: BrokerConfig,
+  after: BrokerConfig,
+  addresses: Addresses,
+): string[] {
+  return after.queues
+    .map((name) => ({ kind: "queue", name }) as const)
+    .filter((queue) => isExisting(after, queue) && !isExisting(before, queue))
+    .map(addresses.resourceName);
 }

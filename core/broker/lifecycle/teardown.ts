@@ -7,6 +7,7 @@ import type {
   SigningKey,
 } from "../../ports/resources.ts";
 import type { StateStore } from "../../ports/state.ts";
+import type { ExistingTopics } from "../../ports/subscriptions.ts";
 import {
   type CountPorts,
   countRemainingMessages,
@@ -15,10 +16,11 @@ import {
 } from "./remaining-messages.ts";
 import { findRunningLinks, type RunningLink } from "./running-links.ts";
 import { closeBroker, reopenBroker, type ShutdownPorts } from "./shutdown.ts";
-import { listDeletedQueues, listStackQueues } from "./stack-queues.ts";
+import { listDeletedQueues, listReplacedQueues, listStackQueues } from "./stack-queues.ts";
 
 export interface TeardownPorts extends ShutdownPorts, CountPorts {
   readonly inventory: ResourceInventory;
+  readonly existingTopics: ExistingTopics;
   readonly protection: DeletionProtection;
   readonly key: SigningKey;
 }
@@ -43,6 +45,7 @@ export async function tearDownBroker(
     await reopenBroker(ports, config);
     return nonEmptyQueues;
   }
+  await ports.existingTopics.unsubscribeAll(config);
   for (const resource of dynamicResources) await ports.inventory.remove(resource);
   // Turn off deletion protection so that CloudFormation can proceed, and delete the signing key.
   await ports.protection.lift();
@@ -98,6 +101,8 @@ export async function findUpdateBlockers(
 ): Promise<UpdateBlockers> {
   if (after.removalPolicy === "destroy") return { running: [], left: [] };
   const running = await findRunningLinks(ports.stateStore, before, after);
+  const stranded = await findNonEmptyQueues(ports, listReplacedQueues(before, after, addresses));
+  if (stranded.length > 0) return { running, left: stranded };
   const deleted = listDeletedQueues(before, after, addresses);
   // A running link blocks the deployment anyway, so do not wait for SQS's counts to catch up.
   if (running.length > 0)

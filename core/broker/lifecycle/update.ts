@@ -8,6 +8,7 @@ import { readBrokerRecord } from "../state/rows.ts";
 import { storeConfiguration } from "./configuration.ts";
 import { describeBlockedUpdate } from "./errors.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
+import { listOwnedQueues } from "./stack-queues.ts";
 import { findUpdateBlockers } from "./teardown.ts";
 
 export interface UpdatePorts extends CountPorts {
@@ -43,8 +44,10 @@ export async function updateBroker(
     );
   if (rejection !== undefined) return rejection;
   await storeConfiguration(ports, config, await ports.key.ensure(), ports.clock());
-  const deletedQueues =
-    before?.queues.filter((name) => !config.queues.includes(name)).map(addresses.queue) ?? [];
+  const keptQueues = listOwnedQueues(config);
+  const deletedQueues = (before ? listOwnedQueues(before) : [])
+    .filter((name) => !keptQueues.includes(name))
+    .map(addresses.queue);
   if (config.removalPolicy === "destroy" || deletedQueues.length === 0) return undefined;
   // Wait for cached routing tables to expire, for the last invocation that used them to end, and
   // for SQS's approximate counts to catch up.

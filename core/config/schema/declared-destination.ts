@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { ObjectDescription } from "./concept.ts";
 import { createDeclarationValidator, destinationSchema } from "./destination-text.ts";
-import { booleanSchema } from "./values.ts";
+import { booleanSchema, patternSchema } from "./values.ts";
 
 const removed = booleanSchema()
   .default(false)
@@ -17,6 +17,25 @@ const producers = z
       "SNS can then apply selectors as filter policies.",
   );
 
+const queueArn = patternSchema(
+  "must be the ARN of an SQS queue, such as arn:aws:sqs:us-east-1:123456789012:orders",
+  /^arn:[a-z-]+:sqs:[a-z0-9-]+:\d{12}:[\w-]{1,80}(\.fifo)?$/,
+)
+  .exactOptional()
+  .describe("An existing queue to use. SpanMQ never changes or deletes it.");
+const topicArn = patternSchema(
+  "must be the ARN of an SNS topic, such as arn:aws:sns:us-east-1:123456789012:prices",
+  /^arn:[a-z-]+:sns:[a-z0-9-]+:\d{12}:[\w-]{1,256}(\.fifo)?$/,
+)
+  .exactOptional()
+  .describe("An existing topic to use. SpanMQ never changes or deletes it.");
+const encryptionKey = patternSchema(
+  "must be the ARN of a KMS key (not an alias), such as arn:aws:kms:us-east-1:123456789012:key/ID",
+  /^arn:[a-z-]+:kms:[a-z0-9-]+:\d{12}:key\/[\w-]{1,64}$/,
+)
+  .exactOptional()
+  .describe("With arn: the customer managed key that already encrypts the resource.");
+
 /** An entry of `queues`: a name, or an object with options. */
 export function createQueueSchema() {
   const name = destinationSchema(createDeclarationValidator("queue"));
@@ -27,7 +46,7 @@ export function createQueueSchema() {
 }
 
 function queueObjectSchema<Name extends z.ZodType>(name: Name) {
-  return z.strictObject({ name, removed });
+  return z.strictObject({ name, removed, arn: queueArn, encryptionKey });
 }
 
 /** An entry of `topics`: a name, or an object with options. */
@@ -40,7 +59,13 @@ export function createTopicSchema() {
 }
 
 function topicObjectSchema<Name extends z.ZodType>(name: Name) {
-  return z.strictObject({ name: name.describe("The destination's name."), producers, removed });
+  return z.strictObject({
+    name: name.describe("The destination's name."),
+    producers,
+    removed,
+    arn: topicArn,
+    encryptionKey,
+  });
 }
 
 export const declaredObjectSchema = topicObjectSchema(z.string());
@@ -49,8 +74,11 @@ function createConcept(kind: "queue" | "topic", schema: z.ZodObject): ObjectDesc
   return {
     label: `a declared ${kind}`,
     keys: Object.keys(schema.shape),
-    unsupportedKeys: { planned: ["adopted", "encryptionKey"] },
-    instead: { fifo: `a ${kind} is FIFO if its name ends in .fifo; rename it and remove this key` },
+    unsupportedKeys: {},
+    instead: {
+      adopted: "write `arn` instead",
+      fifo: `a ${kind} is FIFO if its name ends in .fifo; rename it and remove this key`,
+    },
   };
 }
 

@@ -501,7 +501,7 @@ describe("reports each error with its key path, value and remedy", () => {
     {
       rule: "an unsupported topic key",
       input: aNetwork({ topics: [{ name: "t", adopted: "arn" }] }),
-      says: '`brokers.us.topics.0.adopted` ("arn"): SpanMQ does not support this setting yet; remove it',
+      says: '`brokers.us.topics.0.adopted` ("arn"): write `arn` instead',
     },
     {
       rule: "an unknown value for producers",

@@ -7,6 +7,8 @@ export interface MemoryCloud {
   readonly topics: MemoryTopics;
   /** ARNs of the queues and topics created at run time. On AWS, tags identify them. */
   readonly made: Set<string>;
+  /** The active Lambda event source mappings. They do not poll. */
+  readonly mappings: { readonly queueArn: string; state: "enabled" | "updating" }[];
   /** The virtual clock, in milliseconds since the epoch. */
   now(): number;
 }
@@ -27,6 +29,7 @@ export function createMemoryCloud(
     queues,
     topics: createMemoryTopics(queues, now, newId, { subscriptionLagMs, filterLagMs, delivery }),
     made: new Set(),
+    mappings: [],
     now,
   };
 }

@@ -8,6 +8,8 @@ import { maxPayloadBytes } from "../../../aws/shared/batches.ts";
 import { countWireBytes } from "../../../aws/shared/codec.ts";
 import { toEventMessage } from "../../../aws/sqs/events.ts";
 import type { Destination } from "../../../core/destination/destination.ts";
+import { toDestinationKey } from "../../../core/destination/destination.ts";
+import { listExisting } from "../../../core/destination/existing.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Hash } from "../../../core/message/message.ts";
 import { encodeProbe } from "../../../core/message/probe.ts";
@@ -18,6 +20,7 @@ import type {
   OutgoingEvent,
   ProbeSender,
 } from "../../../core/ports/control.ts";
+import type { EventSourceMappings } from "../../../core/ports/mappings.ts";
 import type {
   BacklogReader,
   QueueDepths,
@@ -30,7 +33,11 @@ import type {
   ResourceManager,
 } from "../../../core/ports/resources.ts";
 import type { MessageSender, SendRequest, SendResult } from "../../../core/ports/send.ts";
-import type { ExternalSubscriptions, Subscriptions } from "../../../core/ports/subscriptions.ts";
+import type {
+  ExistingTopics,
+  ExternalSubscriptions,
+  Subscriptions,
+} from "../../../core/ports/subscriptions.ts";
 import type { DrainableQueue, SubscriptionTarget } from "../../../core/routing/plan.ts";
 import type { MemoryCloud } from "./cloud.ts";
 import type { MemoryQueues } from "./queues.ts";
@@ -44,6 +51,8 @@ export interface MemoryPorts {
   readonly inventory: ResourceInventory;
   readonly subscriptions: Subscriptions;
   readonly foreign: ExternalSubscriptions;
+  readonly existingTopics: ExistingTopics;
+  readonly mappings: EventSourceMappings;
   readonly depths: QueueDepths;
   readonly backlogReader: BacklogReader;
   readonly redelivery: RedeliveryScheduler;
@@ -58,7 +67,7 @@ const emptyDepth = { visible: 0, inFlight: 0, delayed: 0 };
 
 /** Implements the SQS and SNS ports of `config.broker` on the shared in-memory cloud. */
 export function createMemoryPorts(
-  { queues, topics, made }: MemoryCloud,
+  { queues, topics, made, mappings }: MemoryCloud,
   config: AddressConfig,
   hash: Hash,
 ): MemoryPorts {
@@ -177,6 +186,25 @@ export function createMemoryPorts(
             addresses.isManagedSubscriber(subscription.queueArn) ? [] : [subscription.arn],
           );
       },
+    },
+
+    existingTopics: {
+      unsubscribeAll: async () => {
+        const all = listExisting(own.location, "topic").flatMap(({ arn }) =>
+          topics.subscriptions(arn),
+        );
+        for (const { arn, queueArn } of all)
+          if (addresses.isManagedSubscriber(queueArn)) topics.unsubscribe(arn);
+      },
+    },
+
+    mappings: {
+      list: async (destinations) =>
+        mappings.flatMap(({ queueArn, state }) =>
+          destinations
+            .filter((queue) => own.destinationArn(queue) === queueArn)
+            .map((queue) => ({ queue: toDestinationKey(queue), state })),
+        ),
     },
 
     depths: {

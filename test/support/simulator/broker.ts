@@ -16,6 +16,7 @@ import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { listFeedLanes } from "../../../core/config/feeds.ts";
 import { hasFifoIngress } from "../../../core/config/fifo-lanes.ts";
 import { getBackOffSeconds } from "../../../core/delivery/back-off.ts";
+import { isExisting } from "../../../core/destination/existing.ts";
 import { isFifoName } from "../../../core/destination/fifo.ts";
 import { decodeEvent } from "../../../core/model/decode-event.ts";
 import type { BrokerRecord } from "../../../core/model/records.ts";
@@ -131,7 +132,9 @@ export function createSimulatedBroker(
   };
 
   const sources = listSourceQueues(config, addresses);
-  const topics = config.topics.map((name) => addresses.topicOf({ kind: "topic", name }).arn);
+  const topics = config.topics
+    .filter((name) => !isExisting(config, { kind: "topic", name }))
+    .map((name) => addresses.topicOf({ kind: "topic", name }).arn);
   const queues = [
     ...Object.values(listStackQueues(config, addresses.own)).flat(),
     addresses.own.controlQueue,

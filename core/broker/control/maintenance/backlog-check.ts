@@ -1,3 +1,4 @@
+import { isExisting } from "../../../destination/existing.ts";
 import type { DrainRecord } from "../../../model/records.ts";
 import type { StateStore } from "../../../ports/state.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
@@ -7,7 +8,7 @@ import {
   withEmptinessReading,
 } from "../../backlog/depth-readings.ts";
 import { getBacklogKey, isFifoBacklog } from "../../backlog/queues.ts";
-import { connectionRows, drainRows } from "../../state/rows.ts";
+import { connectionRows, drainRows, readBrokerRecord } from "../../state/rows.ts";
 import { isDurableQueue } from "../clients/durables.ts";
 import { redriveOnBacklogCheck } from "../drain/redrive.ts";
 import {
@@ -51,7 +52,7 @@ export async function checkBacklog(
   // A renewal repeats the values of the last full scan (`round`), or zeros if there was none. It
   // therefore does not mark newer messages or routing changes as handled.
   const { counter, viewRevision } = record.round ?? untrackedDrainOptions;
-  if (olderThan !== undefined)
+  if (olderThan !== undefined && !(await isExistingQueue(ports.stateStore, target)))
     return startDrain(ports, target, { counter, viewRevision, olderThan }, now);
   const isDue = record.dueAt !== undefined && record.dueAt <= now;
   // An undelivered queue holds messages for one link. A redrive resends them over that link.
@@ -75,4 +76,11 @@ async function belongsToConnection(stateStore: StateStore, queue: string): Promi
   const [connection = ""] = queue.split(".", 1);
   const stored = await connectionRows(stateStore).read(connection);
   return stored?.value.ownQueues.some((entry) => entry.queue === queue) ?? false;
+}
+
+/** The owner of an existing queue chose its retention period, so the broker does not extend it. */
+async function isExistingQueue(stateStore: StateStore, target: DrainableQueue): Promise<boolean> {
+  if (target.to !== "queue") return false;
+  const broker = await readBrokerRecord(stateStore);
+  return broker !== undefined && isExisting(broker.slice, target.destination);
 }

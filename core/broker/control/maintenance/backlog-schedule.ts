@@ -1,5 +1,6 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
+import { type ExistingResources, findExisting } from "../../../destination/existing.ts";
 import type { DrainRecord } from "../../../model/records.ts";
 import type { OutgoingEvent } from "../../../ports/control.ts";
 import type { Stored } from "../../../ports/state.ts";
@@ -21,7 +22,7 @@ interface WatchedQueue {
 }
 
 /** Everything on a broker that can hold messages. */
-interface BrokerQueues {
+interface BrokerQueues extends ExistingResources {
   /** One routing table per destination. Its candidates are the possible receivers. */
   readonly views: readonly DestinationView[];
   readonly links: readonly Pick<NetworkConnector, "link" | "fifo">[];
@@ -42,13 +43,18 @@ const checksPerTick = 60 * checksPerSecond;
  */
 export function listDueBacklogChecks(
   { self }: Pick<BrokerIdentity, "self">,
-  { views, links, privateQueues, durableQueues = [], removed = [] }: BrokerQueues,
+  { views, links, privateQueues, durableQueues = [], removed = [], existing = [] }: BrokerQueues,
   drains: readonly Stored<DrainRecord>[],
   now: number,
 ): readonly OutgoingEvent[] {
   const records = new Map(drains.map(({ id, value }) => [id, value]));
   const watched = [
-    ...views.flatMap((view) => watchDestination(view, removed)),
+    // Producers send straight to an existing queue, so it always counts as recently changed.
+    ...views
+      .map((view) =>
+        findExisting({ existing }, view.destination) ? { ...view, changedAt: now } : view,
+      )
+      .flatMap((view) => watchDestination(view, removed)),
     ...links
       .flatMap(listUndeliveredQueues)
       .map((target): WatchedQueue => ({ target, ...checkedHourly })),

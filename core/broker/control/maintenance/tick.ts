@@ -1,5 +1,6 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
+import { getOwnExisting } from "../../../destination/existing.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { EventSender, OutgoingEvent } from "../../../ports/control.ts";
 import type { StateStore, TableIdentity } from "../../../ports/state.ts";
@@ -15,13 +16,14 @@ import {
   viewRows,
 } from "../../state/rows.ts";
 import { listDurableQueues } from "../clients/durables.ts";
+import { discoverLambdaConsumers, type LambdaDiscoveryPorts } from "../clients/lambda-consumers.ts";
 import { acquireLease } from "../shared/lease.ts";
 import { listDueDiscoveries } from "../subscriptions/discovery.ts";
 import { listDueBacklogChecks } from "./backlog-schedule.ts";
 import { isRestored } from "./restore.ts";
 import { finishUpgrade } from "./upgrade.ts";
 
-interface TickPorts {
+interface TickPorts extends LambdaDiscoveryPorts {
   readonly identity: BrokerIdentity;
   readonly stateStore: StateStore;
   readonly events: EventSender;
@@ -49,7 +51,11 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
   const storedViews = await viewRows(stateStore).list();
   const connections = storedConnections.map(({ value }) => value);
   const views = storedViews.map(({ value }) => value);
-  const checks = await listDueChecks(ports, broker.slice, connections, views, now);
+  const discoveries = await discoveryRows(stateStore).list();
+  const checks = [
+    ...(await listDueChecks(ports, broker.slice, connections, views, now)),
+    ...listDueDiscoveries(identity, views, discoveries, now, getOwnExisting(broker.slice)),
+  ];
 
   const events: ControlEvent[] = [];
   if (await finishUpgrade(stateStore, broker, connections, now)) {
@@ -72,6 +78,8 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
     ...checks,
   ];
   await ports.events.send(outgoing);
+  // This comes last, so that a slow listing delays no other work.
+  await discoverLambdaConsumers(ports, { config: broker.slice, views, discoveries }, now);
   return outgoing.length;
 }
 
@@ -81,21 +89,18 @@ async function listDueChecks(
   connections: readonly ConnectionRecord[],
   views: readonly DestinationView[],
   now: number,
-): Promise<OutgoingEvent[]> {
+): Promise<readonly OutgoingEvent[]> {
   const drains = await drainRows(stateStore).list();
   const clientQueues = connections.flatMap(({ ownQueues }) => ownQueues);
   const queues = {
     views,
     links: listOutgoingConnectors(config),
     removed: config.removedDestinations ?? [],
+    existing: getOwnExisting(config).existing ?? [],
     durableQueues: await listDurableQueues(stateStore),
     privateQueues: clientQueues.filter((entry) => entry.private).map(({ queue }) => queue),
   };
-  const discoveries = await discoveryRows(stateStore).list();
-  return [
-    ...listDueBacklogChecks(identity, queues, drains, now),
-    ...listDueDiscoveries(identity, views, discoveries, now),
-  ];
+  return listDueBacklogChecks(identity, queues, drains, now);
 }
 
 /** Whether the connection has reached its next stage of expiry, or has unused queues to delete. */

@@ -1,5 +1,6 @@
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { DrainInvoker, EventSender, ProbeSender } from "../../../ports/control.ts";
+import type { EventSourceMappings } from "../../../ports/mappings.ts";
 import type { QueueDepths } from "../../../ports/queues.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
 import type {
@@ -24,6 +25,7 @@ export interface ControlPorts {
   readonly subscriptions: Subscriptions;
   /** Lists SNS subscriptions that SpanMQ did not create. */
   readonly foreign: ExternalSubscriptions;
+  readonly mappings: EventSourceMappings;
   readonly depths: QueueDepths;
   readonly drains: DrainInvoker;
   /** The Lambda timeout of the dispatch and control functions. */

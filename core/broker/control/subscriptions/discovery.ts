@@ -3,6 +3,7 @@ import {
   toDestination,
   toDestinationKey,
 } from "../../../destination/destination.ts";
+import type { ExistingResources } from "../../../destination/existing.ts";
 import type { BrokerRecord, DiscoveredRecord } from "../../../model/records.ts";
 import type { OutgoingEvent } from "../../../ports/control.ts";
 import type { StateStore, Stored } from "../../../ports/state.ts";
@@ -13,6 +14,7 @@ import { destinationRows, discoveryRows, subscriptionRows } from "../../state/ro
 import type { EventEffects } from "../shared/types.ts";
 import { allowsFilterPolicies } from "./filterable-topics.ts";
 import { isFilterOutdated } from "./filters.ts";
+import { markReplacedSubscriptions } from "./replaced-topic.ts";
 
 interface DiscoveryPorts {
   readonly stateStore: StateStore;
@@ -36,10 +38,14 @@ export async function discoverSubscriptions(
   if (!(await destinationRows(stateStore).read(key))) return { destinations: [] };
   const stored = await discoveryRows(stateStore).read(key);
   const subscriptions = await subscriptionRows(stateStore, key).list();
+  const isReplaced = await markReplacedSubscriptions(stateStore, broker.slice, subscriptions);
   const ownArns = new Set(subscriptions.map(({ value }) => value.arn));
   const listed = await external.list(toDestination(key)).catch((error: Error) => error);
   if (listed instanceof Error)
-    return { destinations: [], dropped: `its subscriptions can't be listed: ${listed.message}` };
+    return {
+      destinations: isReplaced ? [key] : [],
+      dropped: `its subscriptions can't be listed: ${listed.message}`,
+    };
   const externalCount = listed.filter((arn) => !ownArns.has(arn)).length;
   const isUnchanged = stored?.value.found === externalCount && stored.value.lookedAt > 0;
   const record: DiscoveredRecord = {
@@ -59,7 +65,7 @@ export async function discoverSubscriptions(
     const isOutdated = subscriptions.some(({ value }) =>
       isFilterOutdated(value.filter, isFilterable),
     );
-    return { destinations: isOutdated ? [key] : [] };
+    return { destinations: isOutdated || isReplaced ? [key] : [] };
   }
   const afterReconcile = async (): Promise<void> => {
     const current = await discoveryRows(stateStore).read(key);
@@ -79,13 +85,16 @@ export function listDueDiscoveries(
   views: readonly DestinationView[],
   discovered: readonly Stored<DiscoveredRecord>[],
   now: number,
+  { existing = [] }: ExistingResources = {},
 ): readonly OutgoingEvent[] {
+  // Plain subscriptions are the usual way to consume an existing topic, so it is always due.
+  const alwaysDue = new Set(existing.map(({ destination }) => destination));
   const records = new Map(discovered.map(({ id, value }) => [id, value]));
   return views
     .filter(({ destination }) => destination.kind === "topic")
     .map(({ destination }) => toDestinationKey(destination))
     .map((key) => ({ key, record: records.get(key) ?? neverListed }))
-    .filter(({ record }) => getNextListingTime(record) <= now)
+    .filter(({ key, record }) => alwaysDue.has(key) || getNextListingTime(record) <= now)
     .toSorted((a, b) => a.record.lookedAt - b.record.lookedAt)
     .slice(0, listingsPerTick)
     .map(({ key }, index) =>

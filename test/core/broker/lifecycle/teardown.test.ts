@@ -56,6 +56,7 @@ async function setUp(config: BrokerConfig = buildConfig()) {
         return { dropped: events.length };
       },
     },
+    existingTopics: { unsubscribeAll: async () => {} },
     protection: { lift: async () => void done.push("lift protection") },
     key: {
       ensure: () => Promise.reject(new Error("teardown must not create a key")),

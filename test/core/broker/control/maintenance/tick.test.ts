@@ -12,6 +12,7 @@ import {
 import { createMemoryStateStore } from "../../../../support/memory/state-store.ts";
 import { measureRows } from "../../../../support/simulator/rows.ts";
 
+const mappings = { list: async () => [] };
 const minuteMs = 60_000;
 
 /** Sets up broker a with its state store, and records the events that ticks send. */
@@ -36,7 +37,7 @@ async function aBroker() {
     stateStore,
     sent,
     tickAt: (now: number) =>
-      runTick({ identity: ports.identity, stateStore, events, table: stateStore }, now),
+      runTick({ identity: ports.identity, stateStore, events, table: stateStore, mappings }, now),
   };
 }
 
@@ -72,6 +73,7 @@ describe("a tick", () => {
           stateStore: createMemoryStateStore(),
           table: createMemoryStateStore(),
           events: ports.events,
+          mappings,
         },
         0,
       ),

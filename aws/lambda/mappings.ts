@@ -1,0 +1,51 @@
+import {
+  type EventSourceMappingConfiguration,
+  type LambdaClient,
+  paginateListEventSourceMappings,
+} from "@aws-sdk/client-lambda";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import type { EventSourceMappings, QueueMapping } from "../../core/ports/mappings.ts";
+import type { AddressResolver } from "../shared/addresses.ts";
+
+interface MappingsOptions {
+  readonly addressResolver: () => Promise<AddressResolver>;
+  readonly lambda: LambdaClient;
+  readonly onError: (error: unknown) => void;
+}
+
+const listingTimeoutMs = 20_000;
+const activeStates: Readonly<Record<string, QueueMapping["state"]>> = {
+  Enabled: "enabled",
+  Updating: "updating",
+};
+
+/** Lists all of the region's mappings, 100 per call. That takes fewer calls than one per queue. */
+export function createEventSourceMappings({
+  addressResolver,
+  lambda,
+  onError,
+}: MappingsOptions): EventSourceMappings {
+  return {
+    list: async (queues) => {
+      const mappings = await listAllMappings(lambda).catch(onError);
+      if (!mappings) return undefined;
+      const { own } = await addressResolver();
+      const keys = new Map(
+        queues.map((queue) => [own.destinationArn(queue), toDestinationKey(queue)]),
+      );
+      return mappings.flatMap(({ EventSourceArn = "", State = "" }) => {
+        const queue = keys.get(EventSourceArn);
+        const state = activeStates[State];
+        return queue && state ? [{ queue, state }] : [];
+      });
+    },
+  };
+}
+
+async function listAllMappings(client: LambdaClient): Promise<EventSourceMappingConfiguration[]> {
+  const deadline = { abortSignal: AbortSignal.timeout(listingTimeoutMs) };
+  const mappings: EventSourceMappingConfiguration[] = [];
+  for await (const page of paginateListEventSourceMappings({ client, pageSize: 100 }, {}, deadline))
+    mappings.push(...(page.EventSourceMappings ?? []));
+  return mappings;
+}

@@ -1,0 +1,100 @@
+import type { BrokerConfig } from "../../../config/broker-config.ts";
+import {
+  type DestinationKey,
+  toDestination,
+  toDestinationKey,
+} from "../../../destination/destination.ts";
+import type { DiscoveredRecord } from "../../../model/records.ts";
+import type { EventSender } from "../../../ports/control.ts";
+import type { EventSourceMappings, QueueMapping } from "../../../ports/mappings.ts";
+import type { StateStore, Stored } from "../../../ports/state.ts";
+import { buildDeclaredPresence } from "../../../presence/consumers.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { discoveryRows } from "../../state/rows.ts";
+import { deletePresence, writePresence } from "./presences.ts";
+
+export interface LambdaDiscoveryPorts {
+  readonly stateStore: StateStore;
+  readonly events: EventSender;
+  readonly mappings: EventSourceMappings;
+}
+
+interface KnownState {
+  readonly config: BrokerConfig;
+  readonly views: readonly DestinationView[];
+  readonly discoveries: readonly Stored<DiscoveredRecord>[];
+}
+
+/** Distinguishes a queue's count of Lambda consumers from a topic's count of subscriptions. */
+const rowPrefix = "lambda|";
+
+/**
+ * Registers each enabled Lambda event source mapping on the broker's queues as a consumer. It
+ * writes nothing while the counts stay the same, or if the listing fails.
+ */
+export async function discoverLambdaConsumers(
+  ports: LambdaDiscoveryPorts,
+  { config, views, discoveries }: KnownState,
+  now: number,
+): Promise<void> {
+  const queues = views.map(({ destination }) => destination).filter(({ kind }) => kind === "queue");
+  const mappings = queues.length > 0 ? await ports.mappings.list(queues) : [];
+  if (!mappings) return;
+  const rows = new Map(
+    discoveries
+      .filter(({ id }) => id.startsWith(rowPrefix))
+      .map((row) => [toDestinationKey(toDestination(row.id.slice(rowPrefix.length))), row]),
+  );
+  for (const key of new Set([...rows.keys(), ...mappings.map(({ queue }) => queue)])) {
+    const stored = rows.get(key);
+    const previousCount = stored?.value.found ?? 0;
+    const count = countUndeclared(config, key, mappings, previousCount);
+    if (count !== previousCount || stored?.value.lookedAt === 0)
+      await recordCount(ports, config, { key, count, stored }, now);
+  }
+}
+
+/**
+ * Declared consumers are subtracted, because `addConsumer` and JMS bridges declare their mappings.
+ * A mapping that is being updated may be enabled or disabled, so it does not change the count.
+ */
+function countUndeclared(
+  { consumers }: BrokerConfig,
+  key: DestinationKey,
+  mappings: readonly QueueMapping[],
+  previousCount: number,
+): number {
+  const declaredCount = buildDeclaredPresence(consumers)
+    .filter(({ destination }) => destination === key)
+    .reduce((sum, { count }) => sum + count, 0);
+  const onQueue = mappings.filter(({ queue }) => queue === key);
+  const minCount = onQueue.filter(({ state }) => state === "enabled").length - declaredCount;
+  const maxCount = onQueue.length - declaredCount;
+  return Math.max(0, minCount, Math.min(previousCount, maxCount));
+}
+
+interface CountChange {
+  readonly key: DestinationKey;
+  readonly count: number;
+  readonly stored: Stored<DiscoveredRecord> | undefined;
+}
+
+/** Crash window: `lookedAt` stays 0 until the last write, so the next tick repeats these steps. */
+async function recordCount(
+  { stateStore, events }: LambdaDiscoveryPorts,
+  { broker }: BrokerConfig,
+  { key, count, stored }: CountChange,
+  now: number,
+): Promise<void> {
+  const rows = discoveryRows(stateStore);
+  const id = rowPrefix + key;
+  const pending = { found: count, lookedAt: 0, since: now };
+  const revision = await rows.write(id, pending, stored);
+  const presence = { holder: "lambda", destination: key, priority: 0, count };
+  if (count > 0) await writePresence(stateStore, presence);
+  else await deletePresence(stateStore, presence);
+  // `judge` requests a reconciliation, which tells peers about the change.
+  await events.send([{ to: broker, event: { event: "judge", destination: key } }]);
+  if (count > 0) await rows.write(id, { ...pending, lookedAt: now }, { revision });
+  else await rows.delete(id, { revision });
+}

@@ -1,0 +1,14 @@
+import type { Destination, DestinationKey } from "../destination/destination.ts";
+
+/** A Lambda event source mapping that polls, or may poll, one of the broker's queues. */
+export interface QueueMapping {
+  readonly queue: DestinationKey;
+  /** Lambda does not say whether a mapping that it is updating is enabled. */
+  readonly state: "enabled" | "updating";
+}
+
+/** Finds the Lambda functions in the broker's account that consume its queues. */
+export interface EventSourceMappings {
+  /** Leaves out disabled mappings. Returns `undefined` if the listing fails. */
+  list(queues: readonly Destination[]): Promise<readonly QueueMapping[] | undefined>;
+}

@@ -1,0 +1,128 @@
+import { Token } from "aws-cdk-lib";
+import type { IKey } from "aws-cdk-lib/aws-kms";
+import type { ITopic } from "aws-cdk-lib/aws-sns";
+import type { IQueue } from "aws-cdk-lib/aws-sqs";
+import { withFifoLanes } from "../../core/config/expand.ts";
+import type { BrokerDefinition, Network } from "../../core/config/network.ts";
+import {
+  createDeclarationValidator,
+  destinationSchema,
+} from "../../core/config/schema/destination-text.ts";
+import { findArnProblem, maxExistingPerBroker } from "../../core/config/validation/existing.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
+import { findExisting, toExistingResources } from "../../core/destination/existing.ts";
+import { isFifo } from "../../core/destination/fifo.ts";
+
+export interface ExistingDestination {
+  /** A key of `brokers` in the configuration. The resource must be in that broker's region. */
+  readonly broker: string;
+  /** The destination's name in the network, such as `orders.new`. */
+  readonly name: string;
+  readonly resource: IQueue | ITopic;
+  /** @default - the key that the construct knows of, if any */
+  readonly encryptionKey?: IKey;
+}
+
+/**
+ * Returns a copy of a network that uses your own queues and topics as destinations. Pass the result
+ * to every broker's stack, because a broker must know which topics of its peers deliver to it.
+ *
+ * @throws If a resource does not fit its broker or name, or is given twice.
+ * @example
+ * buildNetwork(app, withExisting(network, [{ broker: "us", name: "orders", resource: queue }]));
+ */
+export function withExisting(
+  network: Network,
+  destinations: readonly ExistingDestination[],
+): Network {
+  return destinations.reduce(addDestination, network);
+}
+
+function addDestination(network: Network, entry: ExistingDestination): Network {
+  const broker = network.brokers.find(({ id }) => id === entry.broker);
+  if (!broker) {
+    const known = network.brokers.map(({ id }) => id).join(", ");
+    throw createError(entry, `there is no such broker; the brokers are ${known}`);
+  }
+  const { kind, arn, key } = describeResource(entry);
+  const { error } = destinationSchema(createDeclarationValidator(kind)).safeParse(entry.name);
+  if (error) throw createError(entry, `the name ${error.issues[0]?.message}`);
+  const destination = toDestination(entry.name, kind);
+  const problem =
+    findConflict(network, broker, destination, arn) ??
+    findMismatch(network, broker, destination, entry);
+  if (problem) throw createError(entry, problem);
+
+  const encryptionKey = (entry.encryptionKey ?? key)?.keyArn;
+  const added = {
+    destination: toDestinationKey(destination),
+    arn,
+    ...(encryptionKey && { encryptionKey }),
+  };
+  const list = kind === "queue" ? "queues" : "topics";
+  const brokers = network.brokers.with(network.brokers.indexOf(broker), {
+    ...broker,
+    [list]: [...new Set([...broker[list], destination.name])],
+    ...toExistingResources([...(broker.existing ?? []), added]),
+  });
+  return { ...network, brokers, connectors: withFifoLanes(network.connectors, brokers) };
+}
+
+interface ResourceDescription {
+  readonly kind: "queue" | "topic";
+  readonly arn: string;
+  readonly key: IKey | undefined;
+}
+
+function describeResource(entry: ExistingDestination): ResourceDescription {
+  const {
+    queueArn,
+    topicArn,
+    encryptionMasterKey,
+    masterKey,
+  }: Partial<
+    Pick<IQueue, "queueArn" | "encryptionMasterKey"> & Pick<ITopic, "topicArn" | "masterKey">
+  > = entry.resource ?? {};
+  if (queueArn) return { kind: "queue", arn: queueArn, key: encryptionMasterKey };
+  if (topicArn) return { kind: "topic", arn: topicArn, key: masterKey };
+  throw createError(entry, "resource must be an IQueue or an ITopic");
+}
+
+function findConflict(
+  { brokers }: Network,
+  broker: BrokerDefinition,
+  destination: Destination,
+  arn: string,
+): string | undefined {
+  if (findExisting(broker, destination)) return "it already has an existing resource; remove one";
+  if (brokers.some(({ existing }) => existing?.some((other) => other.arn === arn)))
+    return "the resource is used by another destination too; remove one";
+  if ((broker.existing?.length ?? 0) < maxExistingPerBroker) return undefined;
+  return `a broker can have ${maxExistingPerBroker} existing resources; add a second broker`;
+}
+
+function findMismatch(
+  { network }: Network,
+  { region }: BrokerDefinition,
+  destination: Destination,
+  entry: ExistingDestination,
+): string | undefined {
+  const { arn } = describeResource(entry);
+  if (!Token.isUnresolved(arn)) {
+    const problem = findArnProblem(network, { name: destination.name, region }, arn);
+    return problem && `${arn} ${problem}`;
+  }
+  const { env, fifo } = entry.resource;
+  if (!Token.isUnresolved(env.region) && env.region !== region)
+    return `the resource is in ${env.region}, but must be in the broker's region, ${region}`;
+  if (fifo === isFifo(destination)) return undefined;
+  return "the name must end in .fifo exactly if the resource is FIFO";
+}
+
+function createError({ name, broker }: ExistingDestination, problem: string): Error {
+  return new Error(`existing destination ${name} of broker ${broker}: ${problem}`);
+}
