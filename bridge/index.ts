@@ -6,6 +6,7 @@ export type {
   BridgeValue,
   TargetMessage,
 } from "../core/jms-bridge/runner/message.ts";
+export type { BridgeEvent } from "../core/jms-bridge/runner/ports.ts";
 export {
   BridgeConfigurationError,
   type ConnectContext,
@@ -18,3 +19,6 @@ export {
   type TargetProvider,
   type TargetResult,
 } from "../core/jms-bridge/runner/provider.ts";
+export type { BridgeSettings } from "../core/jms-bridge/runner/settings.ts";
+export type { BridgeCounters, BridgeStateName } from "../core/jms-bridge/state.ts";
+export { createJmsBridge, type JmsBridgeOptions, type StandaloneBridge } from "./create.ts";

@@ -17,8 +17,10 @@ export interface ConnectContext {
 }
 
 export interface SourceContext extends ConnectContext {
-  /** The source delivers only matching messages. If it cannot, `connect` must throw. */
+  /** The source delivers only matching messages, or marks the others as `unmatched`. */
   readonly selector?: string;
+  /** True if the bridge knows where `unmatched` messages go. Otherwise it fails on the first. */
+  readonly acceptsUnmatched?: boolean;
   /** Names a durable subscription to a topic. Closing the connection must not remove it. */
   readonly subscriptionName?: string;
   readonly clientId?: string;
@@ -29,6 +31,8 @@ export interface SourceContext extends ConnectContext {
 export interface SourceProvider {
   /** Identifies the destination in logs and in loop detection. It must not contain credentials. */
   readonly address: string;
+  /** A message that loops is dropped if either end is a topic. @default "queue" */
+  readonly kind?: "queue" | "topic";
   connect(context: SourceContext): Promise<SourceConnection>;
 }
 
@@ -37,16 +41,23 @@ export interface SourceDelivery {
   readonly message: BridgeMessage;
   /** Why the message could not be decoded. The bridge dead-letters it, with the raw body. */
   readonly undecodable?: string;
+  /** True if the message does not match the selector, and the source cannot leave it to others. */
+  readonly unmatched?: boolean;
   /** Identifies the message across redeliveries, where `message.id` does not. */
   readonly deduplicationId?: string;
 }
 
 export interface DeadLetterCause {
-  readonly reason: "undecodable" | "too-large" | "target-refused";
+  readonly reason: "undecodable" | "too-large" | "target-refused" | "echo" | "unmatched";
   readonly detail: string;
 }
 
 export interface SourceConnection<Delivery extends SourceDelivery = SourceDelivery> {
+  /**
+   * True if unacknowledged messages hold back later ones, as in a FIFO queue. A batch might then
+   * never fill, so the bridge sends what it has at once.
+   */
+  readonly blocksUntilAcknowledged?: boolean;
   /**
    * Waits for messages and returns up to `maxMessages`, in order. It may return none after a long
    * poll. Calls never overlap. A pending call must return or throw when the connection closes.
@@ -69,6 +80,8 @@ export interface SourceConnection<Delivery extends SourceDelivery = SourceDelive
 export interface TargetProvider {
   /** Identifies the destination in logs and in loop detection. It must not contain credentials. */
   readonly address: string;
+  /** @default "queue" */
+  readonly kind?: "queue" | "topic";
   connect(context: ConnectContext): Promise<TargetConnection>;
 }
 

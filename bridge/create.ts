@@ -1,0 +1,131 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { hash, randomUUID } from "node:crypto";
+import { readKey } from "../core/config/validation/raw-input.ts";
+import type { BridgeEnds, BridgeEvent, BridgeHost } from "../core/jms-bridge/runner/ports.ts";
+import { BridgeConfigurationError } from "../core/jms-bridge/runner/provider.ts";
+import { BridgeRunner } from "../core/jms-bridge/runner/runner.ts";
+import { type BridgeSettings, bridgeSettingsSchema } from "../core/jms-bridge/runner/settings.ts";
+import {
+  type BridgeCounters,
+  type BridgeStateName,
+  getStateName,
+  isStarted,
+} from "../core/jms-bridge/state.ts";
+import { createEmitter } from "./events.ts";
+import { parseOptions } from "./parse-options.ts";
+
+type RequiredSetting = "name" | "qualityOfServiceMode";
+
+export interface JmsBridgeOptions
+  extends BridgeEnds,
+    Pick<BridgeSettings, RequiredSetting>,
+    Partial<Omit<BridgeSettings, RequiredSetting>> {
+  /** Another spelling of `clientID`. */
+  readonly clientId?: string | undefined;
+  /** Receives state changes and problems. @default problems become process warnings */
+  readonly onEvent?: ((event: BridgeEvent) => unknown) | undefined;
+}
+
+/** A JMS bridge in this process. Each command is valid in every state. */
+export interface StandaloneBridge extends AsyncDisposable {
+  readonly state: BridgeStateName;
+  /** The cause of the current outage, if the bridge is `retrying` or has `failed`. */
+  readonly lastError: string | undefined;
+  readonly counters: BridgeCounters;
+  readonly settings: BridgeSettings;
+  /** Resolves after the first attempt to connect, even if that failed. `state` tells which. */
+  start(): Promise<void>;
+  /** Finishes the batches in flight, returns the other messages to the source, and disconnects. */
+  stop(): Promise<void>;
+  /** Finishes the batches in flight and stays connected. A pause outlasts a stop and a start. */
+  pause(): Promise<void>;
+  resume(): Promise<void>;
+  /** Resolves when the bridge has stopped or failed. */
+  whenStopped(): Promise<void>;
+  /** Changes settings. While the bridge is started, only `addMessageIDInHeader` can change. */
+  configure(changes: Partial<BridgeSettings>): void;
+}
+
+const endKeys = ["source", "target", "deadLetters", "unmatched", "store"];
+
+const nodeHost: BridgeHost = {
+  now: () => Date.now(),
+  schedule(delayMs, task) {
+    const timer = setTimeout(task, delayMs);
+    return () => clearTimeout(timer);
+  },
+  hash: (data) => hash("sha256", data as string | Buffer),
+  createRandomId: () => randomUUID(),
+};
+
+/**
+ * Creates a stopped bridge that moves messages from a source to a target.
+ *
+ * @throws BridgeConfigurationError if an option is invalid.
+ * @example
+ * const bridge = createJmsBridge({
+ *   name: "orders",
+ *   source: amqpSource({ url: "amqp://localhost", destination: "queue://orders" }),
+ *   target: sqsTarget({ arn: "arn:aws:sqs:eu-west-1:123456789012:orders.fifo" }),
+ *   qualityOfServiceMode: "ONCE_AND_ONLY_ONCE",
+ * });
+ * await bridge.start();
+ */
+export function createJmsBridge(options: JmsBridgeOptions): StandaloneBridge {
+  checkEnds(options);
+  const { source, target, deadLetters, unmatched, store, onEvent, clientId, ...rest } = options;
+  const settings = parseOptions(bridgeSettingsSchema, { clientID: clientId, ...rest }, endKeys);
+  const ends = { source, target, deadLetters, unmatched, store };
+  const runner = new BridgeRunner(nodeHost, ends, settings, createEmitter(settings.name, onEvent));
+  return {
+    get state() {
+      return getStateName(runner.state);
+    },
+    get lastError() {
+      return runner.state.lastError;
+    },
+    get counters() {
+      return runner.counters;
+    },
+    get settings() {
+      return { ...runner.settings };
+    },
+    start: () => runner.start(),
+    stop: () => runner.stop(),
+    pause: () => runner.pause(),
+    resume: async () => runner.resume(),
+    whenStopped: () => runner.whenStopped(),
+    configure: (changes) => changeSettings(runner, changes),
+    [Symbol.asyncDispose]: () => runner.stop(),
+  };
+}
+
+function changeSettings(runner: BridgeRunner, changes: Partial<BridgeSettings>): void {
+  const lockedKey = Object.keys(changes).find((key) => key !== "addMessageIDInHeader");
+  if (lockedKey !== undefined && isStarted(runner.state))
+    throw new BridgeConfigurationError(`stop the bridge before you change \`${lockedKey}\``);
+  runner.settings = parseOptions(bridgeSettingsSchema, { ...runner.settings, ...changes });
+}
+
+function checkEnds(options: JmsBridgeOptions): void {
+  const sourceAddress = readAddress(options, "source");
+  const { deadLetters, unmatched = "discard" } = options;
+  const targetKeys = ["target"];
+  if (deadLetters !== undefined) targetKeys.push("deadLetters");
+  if (unmatched !== "discard" && unmatched !== "dead-letter") targetKeys.push("unmatched");
+  for (const key of targetKeys) {
+    if (readAddress(options, key) !== sourceAddress) continue;
+    throw new BridgeConfigurationError(
+      `\`source\` and \`${key}\` are both ${sourceAddress}: use different destinations`,
+    );
+  }
+}
+
+function readAddress(options: unknown, key: string): string {
+  const { address, connect } = (readKey(options, key) ?? {}) as Record<string, unknown>;
+  if (typeof address === "string" && typeof connect === "function") return address;
+  throw new BridgeConfigurationError(
+    `\`${key}\` must be a provider: an object with \`address\` and \`connect\`, ` +
+      `such as the result of ${key === "source" ? "sqsSource" : "sqsTarget"}()`,
+  );
+}

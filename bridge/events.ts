@@ -1,0 +1,47 @@
+import { escapeInvisible } from "../core/config/display.ts";
+import type { BridgeEvent } from "../core/jms-bridge/runner/ports.ts";
+import { describeFailure } from "../core/jms-bridge/runner/session.ts";
+
+/** Calls the listener after the runner's current step, so it may throw or control the bridge. */
+export function createEmitter(
+  bridgeName: string,
+  listener: ((event: BridgeEvent) => unknown) | undefined,
+): (event: BridgeEvent) => void {
+  function warn(text: string): void {
+    process.emitWarning(escapeInvisible(`bridge ${bridgeName}: ${text}`), "SpanMqWarning");
+  }
+
+  function warnOfProblem(event: BridgeEvent): void {
+    if (event.event !== "state" || event.state === "failed") warn(describeEvent(event));
+  }
+
+  return (event) => {
+    Promise.resolve(event)
+      .then(listener ?? warnOfProblem)
+      .catch((error: unknown) => warn(`onEvent failed: ${describeFailure(error)}`));
+  };
+}
+
+export function describeEvent(event: BridgeEvent): string {
+  switch (event.event) {
+    case "state":
+      return event.state;
+    case "failure":
+      return event.detail;
+    case "warning":
+      return `warning: ${event.detail}`;
+    case "target-full":
+      return `waiting, because the target is full: ${event.detail}`;
+    case "lost":
+      return `may have lost ${event.count} of its messages: ${event.detail}`;
+    case "dead-lettered":
+      return `dead-lettered ${event.messageId ?? "a message"} (${event.reason}: ${event.detail})`;
+    case "stranded":
+      return (
+        `left ${event.messageId ?? "a message"} at the source (${event.reason}: ` +
+        `${event.detail}): set \`deadLetters\` to a target that accepts it`
+      );
+    default:
+      return event satisfies never;
+  }
+}

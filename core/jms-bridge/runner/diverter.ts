@@ -1,0 +1,136 @@
+import { type HeldMessages, reportLoss } from "./held.ts";
+import type { TargetMessage } from "./message.ts";
+import type { RunnerContext } from "./ports.ts";
+import {
+  BridgeConfigurationError,
+  type DeadLetterCause,
+  type TargetConnection,
+  type TargetResult,
+} from "./provider.ts";
+import type { Connections, Session } from "./session.ts";
+import { type Transfer, toDeadLetter, toUnmatchedMessage } from "./transfer.ts";
+
+type SideEnd = "deadLetters" | "unmatched";
+type FinalResult = Extract<TargetResult, { status: "accepted" | "rejected" }>;
+
+/** A source keeps stranded messages in memory, so their number needs a limit. */
+const maxStrandedMessages = 100;
+
+/**
+ * Handles the messages that do not go to the target. Its methods throw if the session ends first.
+ *
+ * Crash window: a message is acknowledged after it is stored elsewhere, so it may be stored twice.
+ */
+export class Diverter {
+  readonly #context: RunnerContext;
+  readonly #session: Session;
+  readonly #connections: Connections;
+  readonly #held: HeldMessages;
+  readonly #lastSends = new Map<SideEnd, Promise<unknown>>();
+  #strandedCount = 0;
+
+  constructor(
+    context: RunnerContext,
+    session: Session,
+    connections: Connections,
+    held: HeldMessages,
+  ) {
+    this.#context = context;
+    this.#session = session;
+    this.#connections = connections;
+    this.#held = held;
+  }
+
+  /** Tries the bridge's dead-letter target, then the source's own dead-letter queue. */
+  async deadLetter(transfer: Transfer, cause: DeadLetterCause): Promise<void> {
+    const { counters, emit, host } = this.#context;
+    const result = await this.#send("deadLetters", toDeadLetter(transfer, cause, host.now()));
+    const isStored =
+      result?.status === "accepted" || (await this.#deadLetterAtSource(transfer, cause));
+    if (!isStored) return this.#strand(transfer, cause);
+    counters.deadLetterCount += 1;
+    emit({ event: "dead-lettered", messageId: transfer.message.id, ...cause });
+    await this.#held.complete([transfer]);
+  }
+
+  /** Between two queues, an echo can be the only copy of its message. */
+  handleEcho(transfer: Transfer): Promise<void> {
+    const { counters, ends } = this.#context;
+    counters.echoCount += 1;
+    if (ends.source.kind === "topic" || ends.target.kind === "topic")
+      return this.#held.complete([transfer]);
+    const detail = "the message has returned to a queue that a bridge took it from";
+    return this.deadLetter(transfer, { reason: "echo", detail });
+  }
+
+  async handleUnmatched(transfer: Transfer): Promise<void> {
+    const { counters, ends, host } = this.#context;
+    // A subscription has its own copy of each message, so discarding it affects nobody else.
+    const action = ends.unmatched ?? (ends.source.kind === "topic" ? "discard" : undefined);
+    if (action === undefined) throw createUnmatchedError();
+    counters.unmatchedCount += 1;
+    if (action === "dead-letter") {
+      const detail = "the message does not match the selector";
+      return this.deadLetter(transfer, { reason: "unmatched", detail });
+    }
+    const result = await this.#send("unmatched", toUnmatchedMessage(transfer, host.now()));
+    if (result?.status !== "rejected") return this.#held.complete([transfer]);
+    return this.deadLetter(transfer, { reason: result.reason, detail: result.detail });
+  }
+
+  async #deadLetterAtSource(transfer: Transfer, cause: DeadLetterCause): Promise<boolean> {
+    const { source } = this.#connections;
+    const [delivery] = transfer.deliveries;
+    if (!source.deadLetter || !delivery) return false;
+    await this.#session.call("source", async () => source.deadLetter?.(delivery, cause));
+    transfer.deliveries.shift();
+    return true;
+  }
+
+  /** Leaves a message unacknowledged, so that it returns to the source when the session ends. */
+  #strand(transfer: Transfer, cause: DeadLetterCause): void {
+    this.#held.drop([transfer]);
+    if (transfer.isRemoved) {
+      reportLoss(this.#context, 1, `${cause.reason}: ${cause.detail}`);
+      return;
+    }
+    this.#context.emit({ event: "stranded", messageId: transfer.message.id, ...cause });
+    this.#strandedCount += 1;
+    if (this.#strandedCount < maxStrandedMessages) return;
+    throw new BridgeConfigurationError(
+      `${maxStrandedMessages} undeliverable messages remain at the source: ` +
+        "set `deadLetters` to a target that accepts them",
+    );
+  }
+
+  /** Returns `undefined` if the bridge has no such end. */
+  async #send(end: SideEnd, message: TargetMessage): Promise<FinalResult | undefined> {
+    const connection = this.#connections[end];
+    if (!connection) return undefined;
+    if (connection.pipelined) return this.#sendUntilFinal(end, connection, message);
+    const previous = this.#lastSends.get(end) ?? Promise.resolve();
+    const sending = previous.then(() => this.#sendUntilFinal(end, connection, message));
+    this.#lastSends.set(end, sending);
+    return sending;
+  }
+
+  async #sendUntilFinal(
+    end: SideEnd,
+    connection: TargetConnection,
+    message: TargetMessage,
+  ): Promise<FinalResult> {
+    for (let attempt = 0; ; attempt++) {
+      const [result] = await this.#session.send(end, connection, [message]);
+      if (result?.status === "accepted" || result?.status === "rejected") return result;
+      await this.#session.backOff(attempt);
+      if (this.#session.isEnding) throw new Error(result?.detail);
+    }
+  }
+}
+
+export function createUnmatchedError(): BridgeConfigurationError {
+  return new BridgeConfigurationError(
+    "this source cannot leave messages that fail the selector to other consumers: " +
+      'set `unmatched` to a target, "dead-letter" or "discard"',
+  );
+}

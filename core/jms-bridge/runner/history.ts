@@ -1,0 +1,66 @@
+import { missingClaimResult } from "../../delivery/audit.ts";
+import { getBridgeKey } from "../../delivery/claim-keys.ts";
+import type { RunnerContext } from "./ports.ts";
+import type { Transfer } from "./transfer.ts";
+
+/** Twice the largest `maxInFlight`, so every message that a reconnect redelivers is remembered. */
+const maxRecentKeys = 20_000;
+
+/** Remembers transferred messages: the latest in memory, and all of them in the optional store. */
+export class TransferHistory {
+  readonly #context: RunnerContext;
+  readonly #recent = new Set<string>();
+  /** A set's iterator also visits later additions, so it always yields the oldest key. */
+  readonly #oldest = this.#recent.values();
+
+  constructor(context: RunnerContext) {
+    this.#context = context;
+  }
+
+  get usesStore(): boolean {
+    const { ends, settings } = this.#context;
+    return ends.store !== undefined && settings.qualityOfServiceMode !== "DUPLICATES_OK";
+  }
+
+  isRecent({ key }: Transfer): boolean {
+    return key !== undefined && this.#recent.has(key);
+  }
+
+  remember({ key }: Transfer): void {
+    if (key !== undefined) this.#recent.add(key);
+    if (this.#recent.size > maxRecentKeys) this.#recent.delete(this.#oldest.next().value as string);
+  }
+
+  /**
+   * Claims messages in the store and returns the duplicates. An unsettled claim means that an
+   * earlier send is in doubt. ONCE_AND_ONLY_ONCE repeats that send, and AT_MOST_ONCE does not.
+   */
+  async claim(transfers: readonly Transfer[]): Promise<readonly Transfer[]> {
+    const { ends, host, settings } = this.#context;
+    const attempt = host.createRandomId();
+    const claims = transfers.map((transfer) => ({
+      key: this.#toClaimKey(transfer),
+      owner: transfer.id,
+      attempt,
+      plan: null,
+    }));
+    const results = await ends.store?.claim(claims, host.now());
+    return transfers.filter((_, index) => {
+      const result = results?.[index] ?? missingClaimResult;
+      if (result.answer === "unknown") throw new Error(result.why);
+      if (result.answer === "granted" || result.record.attempt === attempt) return false;
+      return result.record.state === "done" || settings.qualityOfServiceMode === "AT_MOST_ONCE";
+    });
+  }
+
+  /** Records in the store that the target accepted the messages. */
+  async settle(transfers: readonly Transfer[]): Promise<void> {
+    const { ends, host } = this.#context;
+    const claims = transfers.map((transfer) => ({ key: this.#toClaimKey(transfer) }));
+    await ends.store?.settle(claims, host.now());
+  }
+
+  #toClaimKey({ key }: Transfer): string {
+    return getBridgeKey(this.#context.settings.name, "source", key);
+  }
+}

@@ -1,0 +1,300 @@
+import { Diverter } from "./diverter.ts";
+import { HeldMessages, reportLoss } from "./held.ts";
+import type { TransferHistory } from "./history.ts";
+import type { RunnerContext } from "./ports.ts";
+import type { SourceDelivery, TargetResult } from "./provider.ts";
+import type { Connections, Session } from "./session.ts";
+import { createTransfer, isLooping, type Transfer, toTargetMessage } from "./transfer.ts";
+
+interface Batch {
+  /** The messages that the target has not accepted yet. */
+  transfers: readonly Transfer[];
+  stage: "preparing" | "ready" | "sending";
+}
+
+export interface PipelineResult {
+  /** Messages that AT_MOST_ONCE removed from the source and that the target certainly lacks. */
+  readonly unsent: readonly Transfer[];
+  /** True if the session had work and completed none of it. */
+  readonly isStalled: boolean;
+}
+
+/** Keeps a source that returns nothing, without waiting, from starving the process. */
+const emptyReceiveDelayMs = 20;
+
+/**
+ * Moves messages during one session. It gathers them into batches and sends the batches in order.
+ * If the target allows it, a batch does not wait for the response to the one before.
+ *
+ * Crash windows:
+ * - AT_MOST_ONCE acknowledges a batch and then sends it. A crash in between loses the batch.
+ * - The other modes send and then acknowledge. A crash in between repeats the send, which a target
+ *   that deduplicates ignores in ONCE_AND_ONLY_ONCE.
+ */
+export class Pipeline {
+  readonly #context: RunnerContext;
+  readonly #session: Session;
+  readonly #connections: Connections;
+  readonly #history: TransferHistory;
+  readonly #held: HeldMessages;
+  readonly #diverter: Diverter;
+  readonly #isAtMostOnce: boolean;
+  readonly #gathered: Transfer[] = [];
+  /** Unfinished batches, oldest first. */
+  readonly #batches = new Set<Batch>();
+  /** How many batches may be in flight. It grows by one with each batch that the target takes. */
+  #window: number;
+  #taskCount = 0;
+  #fullCount = 0;
+  #isBackingOff = false;
+  #hasDelivered = false;
+  #hasSendFailed = false;
+  #cancelBatchTimer: (() => void) | undefined;
+
+  constructor(
+    context: RunnerContext,
+    session: Session,
+    connections: Connections,
+    history: TransferHistory,
+  ) {
+    this.#context = context;
+    this.#session = session;
+    this.#connections = connections;
+    this.#history = history;
+    this.#held = new HeldMessages(context, session, connections.source);
+    this.#diverter = new Diverter(context, session, connections, this.#held);
+    this.#isAtMostOnce = context.settings.qualityOfServiceMode === "AT_MOST_ONCE";
+    // AT_MOST_ONCE risks only one batch on a target that has not accepted anything yet.
+    const startsSlowly = this.#isAtMostOnce || !connections.target.pipelined;
+    this.#window = startsSlowly ? 1 : Number.POSITIVE_INFINITY;
+  }
+
+  /** Runs until the session ends, and closes it. `unsent` comes from the previous session. */
+  async run(unsent: readonly Transfer[]): Promise<PipelineResult> {
+    const session = this.#session;
+    this.#adopt(unsent);
+    this.#receiveAll().catch((error: unknown) => session.fail("source", error));
+    await session.monitor.waitUntil(() => session.isEnding);
+    this.#cancelBatchTimer?.();
+    await this.waitUntilIdle();
+    await session.close();
+    // Closing has abandoned the remaining calls. Their tasks now record the outcome.
+    await this.waitUntilIdle();
+    const remaining = this.#held.list();
+    const removed = remaining.filter(({ isRemoved }) => isRemoved);
+    this.#context.counters.abortedMessageCount += remaining.length - removed.length;
+    const hadWork = this.#hasSendFailed || this.#batches.size > 0;
+    return { unsent: removed, isStalled: hadWork && !this.#hasDelivered };
+  }
+
+  /** Waits up to `stopTimeoutMs` for the sends and acknowledgements in flight. */
+  waitUntilIdle(): Promise<void> {
+    const { stopTimeoutMs } = this.#context.settings;
+    return this.#session.monitor.waitUntil(() => this.#taskCount === 0, stopTimeoutMs);
+  }
+
+  /** Starts all work that can start now. It runs after every change. */
+  advance(): void {
+    if (!this.#session.failure && !this.#isBackingOff) {
+      const isActive = !this.#session.isEnding && !this.#context.isPaused();
+      if (isActive) this.#formBatches();
+      // A stop or a pause lets formed batches finish, unless the target is full.
+      if (isActive || this.#fullCount === 0) this.#sendReadyBatches();
+    }
+    this.#session.monitor.notify();
+  }
+
+  #adopt(unsent: readonly Transfer[]): void {
+    const { maxBatchSize } = this.#context.settings;
+    for (const transfer of unsent) {
+      // Deliveries belong to the connection that received them.
+      transfer.deliveries.length = 0;
+      this.#held.add(transfer);
+    }
+    for (let start = 0; start < unsent.length; start += maxBatchSize)
+      this.#batches.add({ transfers: unsent.slice(start, start + maxBatchSize), stage: "ready" });
+    if (!this.#context.isPaused()) this.advance();
+  }
+
+  async #receiveAll(): Promise<void> {
+    const session = this.#session;
+    for (;;) {
+      await this.#waitUntilActive(() => this.#held.capacity > 0);
+      if (session.isEnding) return;
+      const deliveries = await this.#connections.source.receive(this.#held.capacity);
+      await this.#waitUntilActive(() => true);
+      if (session.isEnding) return;
+      for (const delivery of deliveries) this.#admit(delivery);
+      this.advance();
+      if (deliveries.length === 0)
+        await session.monitor.waitUntil(() => session.isEnding, emptyReceiveDelayMs);
+    }
+  }
+
+  #waitUntilActive(condition: () => boolean): Promise<void> {
+    return this.#session.monitor.waitUntil(
+      () => this.#session.isEnding || (!this.#context.isPaused() && condition()),
+    );
+  }
+
+  #admit(delivery: SourceDelivery): void {
+    const transfer = createTransfer(delivery, this.#context);
+    const { undecodable: detail, unmatched } = delivery;
+    if (!this.#held.add(transfer)) this.#context.counters.duplicateCount += 1;
+    else if (this.#history.isRecent(transfer)) this.#dropDuplicates([transfer]);
+    else if (detail !== undefined)
+      this.#track(this.#diverter.deadLetter(transfer, { reason: "undecodable", detail }));
+    else if (unmatched) this.#track(this.#diverter.handleUnmatched(transfer));
+    else if (isLooping(transfer, this.#context)) this.#track(this.#diverter.handleEcho(transfer));
+    else this.#gathered.push(transfer);
+  }
+
+  #formBatches(): void {
+    while (this.#gathered.length > 0 && this.#batches.size < this.#window) {
+      const waitMs = this.#getBatchWaitMs();
+      if (waitMs > 0) {
+        this.#startBatchTimer(waitMs);
+        return;
+      }
+      const transfers = this.#gathered.splice(0, this.#context.settings.maxBatchSize);
+      const needsPreparing = this.#isAtMostOnce || this.#history.usesStore;
+      const batch: Batch = { transfers, stage: needsPreparing ? "preparing" : "ready" };
+      this.#batches.add(batch);
+      if (needsPreparing) this.#track(this.#prepare(batch));
+    }
+  }
+
+  /** Returns how much longer the gathered messages wait for more. */
+  #getBatchWaitMs(): number {
+    const { maxBatchSize, maxBatchTime } = this.#context.settings;
+    const cannotGrow =
+      this.#connections.source.blocksUntilAcknowledged ||
+      (this.#held.capacity === 0 && this.#taskCount === 0 && this.#batches.size === 0);
+    if (this.#gathered.length >= maxBatchSize || cannotGrow) return 0;
+    if (maxBatchTime === -1) return Number.POSITIVE_INFINITY;
+    return (this.#gathered[0]?.receivedAt ?? 0) + maxBatchTime - this.#context.host.now();
+  }
+
+  #startBatchTimer(waitMs: number): void {
+    if (!Number.isFinite(waitMs)) return;
+    this.#cancelBatchTimer ??= this.#context.host.schedule(waitMs, () => {
+      this.#cancelBatchTimer = undefined;
+      this.advance();
+    });
+  }
+
+  async #prepare(batch: Batch): Promise<void> {
+    const { transfers } = batch;
+    if (this.#isAtMostOnce) await this.#removeFromSource(transfers);
+    if (this.#history.usesStore) {
+      const duplicates = await this.#session.call("store", () => this.#history.claim(transfers));
+      this.#dropDuplicates(duplicates);
+      batch.transfers = transfers.filter((transfer) => !duplicates.includes(transfer));
+    }
+    batch.stage = "ready";
+    if (batch.transfers.length === 0) this.#batches.delete(batch);
+  }
+
+  async #removeFromSource(transfers: readonly Transfer[]): Promise<void> {
+    try {
+      await this.#held.acknowledge(transfers);
+    } catch (error) {
+      // The source may redeliver these messages, so sending them could duplicate them.
+      this.#held.drop(transfers);
+      reportLoss(this.#context, transfers.length, "the source did not confirm the acknowledgement");
+      throw error;
+    }
+    for (const transfer of transfers) transfer.isRemoved = true;
+  }
+
+  #sendReadyBatches(): void {
+    let position = 0;
+    for (const batch of this.#batches) {
+      position += 1;
+      if (position > this.#window || batch.stage === "preparing" || this.#session.failure) return;
+      if (batch.stage === "ready") this.#track(this.#send(batch));
+    }
+  }
+
+  async #send(batch: Batch): Promise<void> {
+    const { target } = this.#connections;
+    const { transfers } = batch;
+    batch.stage = "sending";
+    const messages = transfers.map((transfer) => toTargetMessage(transfer, this.#context));
+    const results = await this.#session.send("target", target, messages);
+    this.#applyResults(transfers, results);
+
+    const full = results.find((result) => result.status === "full");
+    if (full) {
+      batch.transfers = transfers.filter((_, index) => results[index]?.status === "full");
+      batch.stage = "ready";
+      return this.#backOff(full.detail);
+    }
+    this.#batches.delete(batch);
+    if (this.#isBackingOff) return;
+    this.#fullCount = 0;
+    if (target.pipelined) this.#window += 1;
+  }
+
+  #applyResults(transfers: readonly Transfer[], results: readonly TargetResult[]): void {
+    const accepted: Transfer[] = [];
+    const inDoubt: Transfer[] = [];
+    for (const [index, transfer] of transfers.entries()) {
+      const result = results[index];
+      if (result?.status === "accepted") accepted.push(transfer);
+      if (result?.status === "failed") inDoubt.push(transfer);
+      if (result?.status !== "rejected") continue;
+      const { reason, detail } = result;
+      this.#track(this.#diverter.deadLetter(transfer, { reason, detail }));
+    }
+    if (accepted.length > 0) this.#track(this.#completeAccepted(accepted));
+    if (inDoubt.length === 0) return;
+    this.#hasSendFailed = true;
+    if (!this.#isAtMostOnce) return;
+    for (const transfer of inDoubt) this.#history.remember(transfer);
+    this.#held.drop(inDoubt);
+    reportLoss(this.#context, inDoubt.length, "the target did not confirm the send");
+  }
+
+  async #completeAccepted(transfers: readonly Transfer[]): Promise<void> {
+    this.#hasDelivered = true;
+    this.#context.counters.messageCount += transfers.length;
+    for (const transfer of transfers) this.#history.remember(transfer);
+    try {
+      if (this.#history.usesStore && !this.#isAtMostOnce)
+        await this.#session.call("store", () => this.#history.settle(transfers));
+    } finally {
+      await this.#held.complete(transfers);
+    }
+  }
+
+  /** Lets the sends in flight end, waits, and then tries the oldest batch alone. */
+  async #backOff(detail: string): Promise<void> {
+    if (this.#isBackingOff) return;
+    this.#isBackingOff = true;
+    if (this.#fullCount === 0) this.#context.emit({ event: "target-full", detail });
+    await this.#session.monitor.waitUntil(() =>
+      [...this.#batches].every(({ stage }) => stage !== "sending"),
+    );
+    await this.#session.backOff(this.#fullCount);
+    this.#fullCount += 1;
+    this.#window = 1;
+    this.#isBackingOff = false;
+  }
+
+  #dropDuplicates(transfers: readonly Transfer[]): void {
+    this.#context.counters.duplicateCount += transfers.length;
+    this.#track(this.#held.complete(transfers));
+  }
+
+  /** A failed call has already ended the session and named its end. Other errors end it here. */
+  #track(task: Promise<void>): void {
+    this.#taskCount += 1;
+    void task
+      .catch((error: unknown) => this.#session.fail("source", error))
+      .then(() => {
+        this.#taskCount -= 1;
+        this.advance();
+      });
+  }
+}

@@ -1,0 +1,49 @@
+import type { Audit } from "../../delivery/audit.ts";
+import type { BridgeCounters, BridgeStateName } from "../state.ts";
+import type { DeadLetterCause, SourceProvider, TargetProvider } from "./provider.ts";
+import type { BridgeSettings } from "./settings.ts";
+
+/** What the runner needs from the process that hosts it. */
+export interface BridgeHost {
+  now(): number;
+  /** Runs `task` after the delay. Returns a function that cancels it. */
+  schedule(delayMs: number, task: () => void): () => void;
+  /** SHA-256, in lower-case hex. */
+  hash(data: string | Uint8Array): string;
+  createRandomId(): string;
+}
+
+export interface BridgeEnds {
+  readonly source: SourceProvider;
+  readonly target: TargetProvider;
+  /** Receives undeliverable messages. @default the source's own dead-letter queue */
+  readonly deadLetters?: TargetProvider | undefined;
+  /** Where messages go that fail the selector, if the source cannot leave them to others. */
+  readonly unmatched?: TargetProvider | "dead-letter" | "discard" | undefined;
+  /** Remembers transferred messages across restarts. @default the last 20,000, in memory */
+  readonly store?: Audit<null> | undefined;
+}
+
+export type BridgeEvent =
+  | { readonly event: "state"; readonly state: BridgeStateName }
+  /** A connection could not be opened, or broke. */
+  | { readonly event: "failure"; readonly detail: string }
+  | { readonly event: "target-full"; readonly detail: string }
+  | { readonly event: "warning"; readonly detail: string }
+  | { readonly event: "lost"; readonly count: number; readonly detail: string }
+  /** A `stranded` message has no dead-letter queue that takes it. It stays at the source. */
+  | ({
+      readonly event: "dead-lettered" | "stranded";
+      readonly messageId: string | undefined;
+    } & DeadLetterCause);
+
+/** What the parts of a runner share. */
+export interface RunnerContext {
+  readonly host: BridgeHost;
+  readonly ends: BridgeEnds;
+  settings: BridgeSettings;
+  readonly counters: Record<keyof BridgeCounters, number>;
+  /** Never throws. */
+  emit(event: BridgeEvent): void;
+  isPaused(): boolean;
+}

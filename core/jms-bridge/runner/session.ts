@@ -1,0 +1,237 @@
+import type { TargetMessage } from "./message.ts";
+import type { RunnerContext } from "./ports.ts";
+import {
+  BridgeConfigurationError,
+  type ConnectContext,
+  type SourceConnection,
+  type SourceContext,
+  type TargetConnection,
+  type TargetProvider,
+  type TargetResult,
+} from "./provider.ts";
+import { getMaxInFlight } from "./settings.ts";
+import { CallGuard, Monitor } from "./waiting.ts";
+
+export interface Connections {
+  readonly source: SourceConnection;
+  readonly target: TargetConnection;
+  readonly deadLetters: TargetConnection | undefined;
+  readonly unmatched: TargetConnection | undefined;
+}
+
+export type EndName = keyof Connections | "store";
+
+export interface SessionFailure {
+  readonly detail: string;
+  /** True if reconnecting cannot help. */
+  readonly isPermanent: boolean;
+}
+
+type Closable = Pick<TargetConnection, "close">;
+
+const firstFullDelayMs = 100;
+const maxFullDelayMs = 5_000;
+
+/** One set of connections, from connecting until the first failure or a stop. */
+export class Session {
+  readonly monitor: Monitor;
+  readonly #context: RunnerContext;
+  readonly #calls: CallGuard;
+  readonly #opened: Closable[] = [];
+  #failure: SessionFailure | undefined;
+  #isConnected = false;
+  #isEnding = false;
+
+  constructor(context: RunnerContext) {
+    this.#context = context;
+    this.monitor = new Monitor(context.host);
+    this.#calls = new CallGuard(context.host);
+  }
+
+  get failure(): SessionFailure | undefined {
+    return this.#failure;
+  }
+
+  get isEnding(): boolean {
+    return this.#isEnding;
+  }
+
+  /**
+   * Returns `undefined` if the session ended first. The source connects last, so an unavailable
+   * target does not use up the delivery attempts of prefetched messages.
+   */
+  async connect(): Promise<Connections | undefined> {
+    const { ends } = this.#context;
+    try {
+      this.#checkSubscription();
+      const target = await this.#openTarget("target", ends.target);
+      const deadLetters =
+        ends.deadLetters && (await this.#openTarget("deadLetters", ends.deadLetters));
+      const unmatched =
+        typeof ends.unmatched === "object"
+          ? await this.#openTarget("unmatched", ends.unmatched)
+          : undefined;
+      const source = await this.#open("source", (context) =>
+        ends.source.connect(this.#toSourceContext(context)),
+      );
+      this.#isConnected = true;
+      return this.#isEnding ? undefined : { source, target, deadLetters, unmatched };
+    } catch (error) {
+      this.fail("source", error);
+      return undefined;
+    }
+  }
+
+  /** Runs one call with a time limit. A failure ends the session and is rethrown. */
+  async call<T>(end: EndName, call: () => Promise<T>): Promise<T> {
+    try {
+      return await this.#calls.run(call, this.#context.settings.callTimeoutMs);
+    } catch (error) {
+      this.fail(end, error);
+      throw error;
+    }
+  }
+
+  /** Returns one result per message and never throws. A `failed` result ends the session. */
+  async send(
+    end: EndName,
+    connection: TargetConnection,
+    messages: readonly TargetMessage[],
+  ): Promise<readonly TargetResult[]> {
+    try {
+      const results = await this.#calls.run(
+        () => connection.send(messages),
+        this.#context.settings.callTimeoutMs,
+        () => connection.isBlocked?.() ?? false,
+      );
+      checkResults(results, messages.length);
+      const failed = results.find((result) => result.status === "failed");
+      if (failed) this.fail(end, failed.detail);
+      return results;
+    } catch (error) {
+      this.fail(end, error);
+      return messages.map(() => ({ status: "failed", detail: describeFailure(error) }));
+    }
+  }
+
+  /** Waits before sending to a full target again. The delay doubles with each attempt. */
+  backOff(attempt: number): Promise<void> {
+    const delayMs = Math.min(maxFullDelayMs, firstFullDelayMs * 2 ** attempt);
+    return this.monitor.waitUntil(() => this.#isEnding, delayMs);
+  }
+
+  /** Keeps only the first failure, because later ones usually follow from it. */
+  fail(end: EndName, error: unknown): void {
+    const provider = this.#context.ends[end];
+    const label =
+      typeof provider === "object" && "address" in provider ? `${end} ${provider.address}` : end;
+    this.#failure ??= {
+      detail: `${label}: ${describeFailure(error)}`,
+      // The name also identifies the class from another copy of this package.
+      isPermanent: error instanceof Error && error.name === "BridgeConfigurationError",
+    };
+    this.end();
+  }
+
+  /** Stops new work. Sends and acknowledgements in flight continue until `close`. */
+  end(): void {
+    this.#isEnding = true;
+    if (!this.#isConnected) this.#calls.abandonAll();
+    this.monitor.notify();
+  }
+
+  async close(): Promise<void> {
+    this.end();
+    this.#calls.abandonAll();
+    await Promise.all(this.#opened.splice(0).map((connection) => this.#disconnect(connection)));
+  }
+
+  #openTarget(end: EndName, provider: TargetProvider): Promise<TargetConnection> {
+    return this.#open(end, (context) => provider.connect(context));
+  }
+
+  async #open<C extends Closable>(
+    end: EndName,
+    connect: (context: ConnectContext) => Promise<C>,
+  ): Promise<C> {
+    const { name, qualityOfServiceMode, connectTimeoutMs } = this.#context.settings;
+    const cleanUps: (() => void)[] = [];
+    let isAbandoned = false;
+    let connecting: Promise<C> | undefined;
+    const context: ConnectContext = {
+      bridgeName: name,
+      qualityOfServiceMode,
+      connectTimeoutMs,
+      onAbandoned: (cleanUp) => (isAbandoned ? cleanUp() : void cleanUps.push(cleanUp)),
+      reportFailure: (error) => this.fail(end, error),
+    };
+    try {
+      const connection = await this.#calls.run(() => {
+        connecting = Promise.resolve(connect(context));
+        return connecting;
+      }, connectTimeoutMs);
+      this.#opened.push(connection);
+      return connection;
+    } catch (error) {
+      this.fail(end, error);
+      isAbandoned = true;
+      connecting?.then((late) => this.#disconnect(late)).catch(() => {});
+      for (const cleanUp of cleanUps) cleanUp();
+      throw error;
+    }
+  }
+
+  async #disconnect(connection: Closable): Promise<void> {
+    const { host, settings, emit } = this.#context;
+    try {
+      await new CallGuard(host).run(() => connection.close(), settings.stopTimeoutMs);
+    } catch (error) {
+      emit({ event: "warning", detail: `could not disconnect: ${describeFailure(error)}` });
+    }
+  }
+
+  #checkSubscription(): void {
+    const { settings, ends } = this.#context;
+    if (settings.subscriptionName === undefined) return;
+    if (ends.source.kind === "queue")
+      throw new BridgeConfigurationError("a queue has no subscriptions: remove `subscriptionName`");
+    if (settings.clientID === undefined)
+      throw new BridgeConfigurationError("a durable subscription needs an owner: set `clientID`");
+  }
+
+  #toSourceContext(context: ConnectContext): SourceContext {
+    const { settings, ends } = this.#context;
+    const { selector, subscriptionName, clientID } = settings;
+    return {
+      ...context,
+      maxInFlight: getMaxInFlight(settings),
+      acceptsUnmatched: ends.unmatched !== undefined,
+      ...(selector !== undefined && { selector }),
+      ...(subscriptionName !== undefined && { subscriptionName }),
+      ...(clientID !== undefined && { clientId: clientID }),
+    };
+  }
+}
+
+export function describeFailure(error: unknown): string {
+  if (error instanceof AggregateError && !error.message)
+    return error.errors.map(describeFailure).join("; ");
+  return error instanceof Error ? error.message || error.name : String(error);
+}
+
+const resultStatuses: readonly TargetResult["status"][] = [
+  "accepted",
+  "full",
+  "rejected",
+  "failed",
+];
+
+/** A provider written in JavaScript can return anything. */
+function checkResults(results: readonly TargetResult[] | undefined, count: number): void {
+  const isValid =
+    results?.length === count && results.every((result) => resultStatuses.includes(result?.status));
+  if (isValid) return;
+  throw new BridgeConfigurationError(
+    `send() must return one result per message, with a status of ${resultStatuses.join(", ")}`,
+  );
+}

@@ -1,0 +1,123 @@
+import { failureCauseProperty } from "../../message/dead-letter.ts";
+import { type BridgeRoute, exportTrail, extendTrail, importTrail, isEcho } from "../echo.ts";
+import { appendToIdList, createBridgedId } from "../message.ts";
+import type { BridgeBody, BridgeMessage, BridgeValue, TargetMessage } from "./message.ts";
+import type { BridgeEnds, RunnerContext } from "./ports.ts";
+import type { DeadLetterCause, SourceDelivery } from "./provider.ts";
+
+/** One message that the bridge holds. */
+export interface Transfer {
+  readonly message: BridgeMessage & { readonly bridgeTrail?: readonly string[] };
+  /** The id at the target. */
+  readonly id: string;
+  /** Equal for all copies of the message. Not set in DUPLICATES_OK. */
+  readonly key: string | undefined;
+  readonly receivedAt: number;
+  readonly bytes: number;
+  /** The copies that the source delivered and that are still unacknowledged. */
+  readonly deliveries: SourceDelivery[];
+  /** True once AT_MOST_ONCE has removed the message from the source. */
+  isRemoved: boolean;
+}
+
+/** Approximates the memory of a value's wrapper object. */
+const valueOverheadBytes = 48;
+
+export function createTransfer(
+  delivery: SourceDelivery,
+  { host, settings }: RunnerContext,
+): Transfer {
+  const { message } = delivery;
+  const sourceId = delivery.deduplicationId || message.id || host.createRandomId();
+  const id = createBridgedId(settings.name, sourceId, host.hash);
+  // AMQP producers choose their own ids. With the body in the key, two different messages that
+  // share an id are both delivered.
+  const key =
+    settings.qualityOfServiceMode === "DUPLICATES_OK"
+      ? undefined
+      : host.hash(id + host.hash(serializeBody(message.body))).slice(0, 32);
+  return {
+    message: importTrail(message),
+    id,
+    key,
+    receivedAt: host.now(),
+    bytes: measureBody(message.body) + measureValues(Object.values(message.properties)),
+    deliveries: [delivery],
+    isRemoved: false,
+  };
+}
+
+export function isLooping({ message }: Transfer, { ends, host }: RunnerContext): boolean {
+  return isEcho(message, toRoute(ends), host.hash);
+}
+
+/**
+ * Gives the message a new id and timestamp. As in Artemis, a message that expired inside the bridge
+ * is sent with one millisecond to live, so that the target's expiry policy applies.
+ */
+export function toTargetMessage(
+  { message, id, key }: Transfer,
+  { ends, host, settings }: RunnerContext,
+): TargetMessage {
+  const now = host.now();
+  const isOnce = settings.qualityOfServiceMode === "ONCE_AND_ONLY_ONCE";
+  const { bridgeTrail: _exported, ...bridged } = exportTrail({
+    ...message,
+    id,
+    timestamp: now,
+    expiration: message.expiration > 0 ? Math.max(message.expiration, now + 1) : 0,
+    properties:
+      settings.addMessageIDInHeader && message.id
+        ? appendToIdList(message.properties, message.id)
+        : message.properties,
+    bridgeTrail: extendTrail(message, toRoute(ends), host.hash),
+  });
+  return isOnce && key !== undefined ? { ...bridged, deduplicationId: key } : bridged;
+}
+
+/** Returns the message for the `unmatched` target. */
+export function toUnmatchedMessage({ message, id }: Transfer, now: number): TargetMessage {
+  const { bridgeTrail: _trail, ...content } = message;
+  return { ...content, id, timestamp: now };
+}
+
+/** A dead letter is persistent, never expires, and has its cause in ActiveMQ's property. */
+export function toDeadLetter(
+  transfer: Transfer,
+  { reason, detail }: DeadLetterCause,
+  now: number,
+): TargetMessage {
+  const { id, expiration, properties } = transfer.message;
+  return {
+    ...toUnmatchedMessage(transfer, now),
+    expiration: 0,
+    deliveryMode: "PERSISTENT",
+    properties: {
+      ...properties,
+      [failureCauseProperty]: { type: "string", value: `${reason}: ${detail}` },
+      originalExpiration: { type: "long", value: String(expiration) },
+      ...(id && { originalMessageId: { type: "string", value: id } }),
+    },
+  };
+}
+
+function toRoute({ source, target }: BridgeEnds): BridgeRoute {
+  return { sourceId: source.address, targetId: target.address };
+}
+
+function serializeBody(body: BridgeBody): string | Uint8Array {
+  if (body.type === "text") return body.text;
+  return "bytes" in body ? body.bytes : JSON.stringify(body);
+}
+
+function measureBody(body: BridgeBody): number {
+  if (body.type === "map") return measureValues(Object.values(body.entries));
+  return body.type === "stream" ? measureValues(body.values) : serializeBody(body).length;
+}
+
+function measureValues(values: readonly BridgeValue[]): number {
+  let bytes = values.length * valueOverheadBytes;
+  for (const typed of values)
+    if (typed.type === "string" || typed.type === "bytes") bytes += typed.value.length;
+  return bytes;
+}
