@@ -5,6 +5,7 @@ import type { VirtualConfig } from "../destination/virtual.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { StoredPolicy } from "../policy/policy.ts";
 import type { DeclaredConsumer } from "./declared-consumer.ts";
+import type { DeploymentSettings } from "./deployment/schema.ts";
 import type { JmsBridgeConfig } from "./jms-bridge.ts";
 
 export type { BrokerLocation } from "../destination/location.ts";
@@ -68,6 +69,9 @@ export interface BrokerConfig extends VirtualConfig {
   readonly topics: readonly string[];
   /** Destinations that are draining, so that the next deployment can delete them. */
   readonly removedDestinations?: readonly DestinationKey[];
+  /** Destinations created on first use. If one is declared, the stack takes it over. */
+  readonly adoptedDestinations?: readonly string[];
+  readonly deployment?: DeploymentSettings;
   /** Declared topics that only SpanMQ clients publish to. */
   readonly spanmqTopics?: readonly string[];
   readonly consumers: readonly DeclaredConsumer[];

@@ -1,4 +1,6 @@
 import { brokerId } from "../ids.ts";
+import { mergeDeploymentSettings } from "./deployment/settings.ts";
+import { validateDeployment } from "./deployment/validate.ts";
 import {
   expandConnectors,
   expandConsumers,
@@ -69,6 +71,8 @@ export function parseNetwork(
   const network = expandNetwork(parsed.data, account ?? "");
   const virtualFaults = validateVirtualDestinations(network.brokers);
   if (virtualFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, virtualFaults) };
+  const awsFaults = validateDeployment(parsed.data, network);
+  if (awsFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, awsFaults) };
   return { ok: true, network };
 }
 
@@ -92,9 +96,10 @@ function sortByFileOrder(input: unknown, faults: readonly ConfigFault[]): Config
 
 function expandNetwork(file: NetworkFile, account: string): Network {
   const jmsBridges = expandJmsBridges(file);
-  const brokers = Object.entries(file.brokers).map(([id, broker]) =>
-    expandBroker(id, broker, account, jmsBridges),
-  );
+  const brokers = Object.entries(file.brokers).map(([id, broker]) => {
+    const deployment = mergeDeploymentSettings(file.deployment, broker.deployment);
+    return { ...expandBroker(id, broker, account, jmsBridges), ...(deployment && { deployment }) };
+  });
   const connectors = withFifoLanes(expandConnectors(file), brokers);
   return {
     network: file.network,
@@ -125,6 +130,9 @@ function expandBroker(
     advisorySupport: broker.advisorySupport,
     autoCreateDestinations: broker.autoCreateDestinations?.map(normalizeDestination) ?? "permitted",
     ...(broker.rebalanceClusterClients && { rebalanceClusterClients: true }),
+    ...(broker.adoptedDestinations && {
+      adoptedDestinations: broker.adoptedDestinations.map(normalizeDestination),
+    }),
     subscriptionGrace: broker.subscriptionGrace,
     peerLease: broker.peerLease,
     removalPolicy: broker.removalPolicy,

@@ -1,10 +1,11 @@
 import * as z from "zod";
 import { regionPattern } from "../../destination/location.ts";
+import { deploymentSchema, misplacedSettings } from "../deployment/schema.ts";
 import type { ObjectDescription } from "./concept.ts";
 import { connectorSchema } from "./connector.ts";
 import { consumerSchema } from "./consumer.ts";
 import { createQueueSchema, createTopicSchema } from "./declared-destination.ts";
-import { destinationSchema, validateFilter } from "./destination-text.ts";
+import { destinationSchema, validateDestination, validateFilter } from "./destination-text.ts";
 import { policySchema } from "./policy.ts";
 import { booleanSchema, integerSchema, patternSchema } from "./values.ts";
 import { virtualDestinationSchema } from "./virtual-destination.ts";
@@ -85,6 +86,16 @@ export const brokerSchema = z.strictObject(
     rebalanceClusterClients: booleanSchema()
       .default(false)
       .describe("Spread clients that list several brokers evenly over them."),
+    adoptedDestinations: z
+      .array(destinationSchema(validateDestination), "must be a list of destinations")
+      .optional()
+      .describe(
+        "Declared destinations that the broker created on first use. " +
+          "The stack takes them over with their messages.",
+      ),
+    deployment: deploymentSchema
+      .optional()
+      .describe("Overrides the network's deployment settings."),
     removalPolicy: z
       .enum(["retain", "destroy"], 'must be "retain" or "destroy"')
       .default("retain")
@@ -100,13 +111,14 @@ export const brokerConcept: ObjectDescription = {
   label: "a broker",
   keys: Object.keys(brokerSchema.shape),
   instead: {
+    ...misplacedSettings,
     destinationInterceptors: "write `virtualDestinations` instead",
     brokerName: "the key in `brokers` is the broker's name; remove it",
     jmsBridgeConnectors: "write `jmsBridges` instead, at the top level of the file",
   },
   unsupportedKeys: {
     "activemq-has-it": ["allowTempAutoCreationOnSend"],
-    planned: ["adopted", "encryptionKey", "removed"],
+    planned: ["adopted", "removed"],
     "meaningless-on-aws": [
       "brokerId",
       "dataDirectory",

@@ -18,6 +18,7 @@ function filterListSchema(findError: typeof validateFilter) {
 export const connectorSchema = z.strictObject(
   {
     name: patternSchema(nameRule, /^(?!.*\.fifo$)[A-Za-z0-9._-]{1,60}$/)
+      .regex(/^(?!fifo$)/, "would make the link's queues FIFO queues; choose another name")
       .default("NC")
       .describe("Unique among the connectors of its broker."),
     to: z

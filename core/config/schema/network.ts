@@ -1,5 +1,6 @@
 import * as z from "zod";
 import { idPattern } from "../../ids.ts";
+import { deploymentConcept, deploymentSchema, misplacedSettings } from "../deployment/schema.ts";
 import { brokerConcept, brokerSchema } from "./broker.ts";
 import type { ObjectDescription } from "./concept.ts";
 import { connectorConcept } from "./connector.ts";
@@ -34,6 +35,9 @@ export const networkSchema = z.strictObject(
       .array(jmsBridgeSchema, "must be a list of JMS bridges")
       .default([])
       .describe("Each bridge moves messages from one source to one target."),
+    deployment: deploymentSchema
+      .optional()
+      .describe("Encryption, tags, logs, alarms and other AWS settings for all brokers."),
     headerEncoding: z
       .enum(["auto", "json", "base64"], 'must be "auto", "json" or "base64"')
       .default("auto")
@@ -52,11 +56,13 @@ export type BrokerFile = z.output<typeof brokerSchema>;
 const networkConcept: ObjectDescription = {
   label: "a network",
   keys: Object.keys(networkSchema.shape),
-  unsupportedKeys: { planned: ["encryptionKey"] },
+  unsupportedKeys: {},
+  instead: misplacedSettings,
 };
 
 const conceptsByKey: Readonly<Record<string, ObjectDescription>> = {
   networkConnectors: connectorConcept,
+  deployment: deploymentConcept,
   queues: queueConcept,
   topics: topicConcept,
   consumers: consumerConcept,
@@ -70,6 +76,7 @@ const conceptsByKey: Readonly<Record<string, ObjectDescription>> = {
 /** Returns the type of configuration object at a key path. */
 export function findConcept(path: readonly PropertyKey[]): ObjectDescription {
   if (path.length === 0) return networkConcept;
+  if (path[0] === "deployment") return deploymentConcept;
   if (path[0] === "links") return linkConcept;
   if (path[0] === "jmsBridges") return path.length > 2 ? bridgeEndConcept : jmsBridgeConcept;
   const names = path.slice(2).map(String);

@@ -1,0 +1,81 @@
+import * as z from "zod";
+import type { ObjectDescription } from "../schema/concept.ts";
+import { booleanSchema, integerSchema, patternSchema } from "../schema/values.ts";
+
+/** The periods that CloudWatch Logs accepts. */
+const retentionDays = [
+  1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288,
+  3653,
+] as const;
+
+const keyArnSchema = patternSchema(
+  "must be the ARN of a KMS key, such as arn:aws:kms:eu-west-1:123456789012:key/…; " +
+    "IAM policies cannot name an alias or a bare key id",
+  /^arn:aws[a-z-]*:kms:[a-z0-9-]+:\d{12}:key\/[A-Za-z0-9-]{1,64}$/,
+);
+
+/** The `deployment` object of a network or a broker. */
+export const deploymentSchema = z.strictObject(
+  {
+    encryptionKey: keyArnSchema
+      .exactOptional()
+      .describe("The KMS key for queues, topics and tables. It must be in the broker's region."),
+    allowedKeys: z
+      .array(keyArnSchema, "must be a list of KMS key ARNs")
+      .max(5, "must have at most 5 keys")
+      .exactOptional()
+      .describe("Further KMS keys that roles may use, such as the next or previous encryptionKey."),
+    permissionsBoundary: patternSchema(
+      "must be the name or ARN of a managed IAM policy",
+      /^(arn:aws[a-z-]*:iam::(\d{12}|aws):policy\/)?[\w+=,.@/-]{1,640}$/,
+    )
+      .exactOptional()
+      .describe("The name or ARN of the managed policy that bounds every role."),
+    tags: z
+      .record(z.string(), z.string("must be text in quotes"), "must be an object of tags")
+      .exactOptional()
+      .describe("Tags for the stack's resources and for destinations created on first use."),
+    logLevel: z
+      .enum(
+        ["debug", "info", "warn", "error", "silent"],
+        'must be "debug", "info", "warn", "error" or "silent"',
+      )
+      .exactOptional()
+      .describe("The lowest level that the functions log. Default: info."),
+    logRetentionDays: z
+      .literal(retentionDays, `must be one of ${retentionDays.join(", ")}`)
+      .exactOptional()
+      .describe("Days for which logs are kept. Default: 30."),
+    memorySize: integerSchema("must be a whole number of MiB from 256 to 10240", 256, 10_240)
+      .exactOptional()
+      .describe("MiB of memory for the functions that handle messages and events. Default: 512."),
+    maxConcurrency: integerSchema("must be a whole number from 2 to 1000", 2, 1_000)
+      .exactOptional()
+      .describe("Concurrent invocations per queue that the broker polls. Default: no limit."),
+    alarmTopic: patternSchema(
+      "must be the name or ARN of a standard SNS topic",
+      /^(arn:aws[a-z-]*:sns:[a-z0-9-]+:\d{12}:)?[\w-]{1,256}$/,
+    )
+      .exactOptional()
+      .describe("Creates alarms that notify this existing SNS topic in the broker's region."),
+    alarmAfterSeconds: integerSchema("must be a whole number of seconds, at least 1", 1)
+      .exactOptional()
+      .describe("The message age that raises an alarm. Default: 300 with alarmTopic."),
+    dashboard: booleanSchema().exactOptional().describe("Creates a CloudWatch dashboard."),
+  },
+  "must be an object of deployment settings",
+);
+
+/** How a broker's AWS resources are set up. These settings do not affect routing. */
+export type DeploymentSettings = Readonly<z.output<typeof deploymentSchema>>;
+
+export const deploymentConcept: ObjectDescription = {
+  label: "deployment",
+  keys: Object.keys(deploymentSchema.shape),
+  unsupportedKeys: {},
+};
+
+/** Advice for a deployment setting that is written directly on a network or broker. */
+export const misplacedSettings: Readonly<Record<string, string>> = Object.fromEntries(
+  deploymentConcept.keys.map((key) => [key, `write it as "deployment": { "${key}": … }`]),
+);
