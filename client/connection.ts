@@ -1,3 +1,4 @@
+import { parseDestinationOptions } from "../core/destination/destination.ts";
 import type { Connection } from "./api.ts";
 import { browseQueue } from "./consumer/browse.ts";
 import { removeDurable, resolveDurableTopic, toDurableKey } from "./consumer/durable.ts";
@@ -72,7 +73,10 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
       checkOpen();
       checkDestination(queue);
       checkOptions("consumer", options);
-      return consumers.add(parseDestinationOrThrow(queue, "queue"), handler, options ?? {});
+      const destination = parseDestinationOrThrow(queue, "queue");
+      const exclusive =
+        options?.exclusive ?? parseDestinationOptions(queue)["consumer.exclusive"] === "true";
+      return consumers.add(destination, handler, { ...options, exclusive });
     },
     async subscribe(topic, handler, options) {
       checkOpen();

@@ -49,7 +49,11 @@ export function stubPorts({
     audit: createNoOpAudit(),
     newAttempt: () => "bench",
     handlerTimeoutMs: 60_000,
-    stateStore: { read: () => unreached("stateStore") },
+    stateStore: {
+      read: () => unreached("stateStore"),
+      list: () => unreached("stateStore"),
+      write: () => unreached("stateStore"),
+    },
     counters: {
       add: async (_counter, n) => n,
       take: async (_window, n) => ({ taken: n, left: n, usedUp: false, until: 0 }),

@@ -12,6 +12,7 @@ import { runHandler } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions } from "../shared/options.ts";
+import { TaskSet } from "../shared/tasks.ts";
 import { createSharedController } from "../shared/waiting.ts";
 import { reportExpired } from "./expired.ts";
 import { type ReceivedMessage, toReceivedMessage } from "./message.ts";
@@ -46,7 +47,9 @@ export function startConsumer(
   options: ConsumeOptions,
 ): RunningConsumer {
   const { sqs, receiveSqs, onProblem } = context;
-  const { concurrency, prefetchSize, waitTimeSeconds, maxExtensionMs } = options;
+  const { prefetchSize, waitTimeSeconds, maxExtensionMs } = options;
+  const concurrency = options.concurrency ?? (spec.exclusive ? 1 : undefined);
+  const groups = new TaskSet();
   const stopping = createSharedController();
   let filteredCount = 0;
 
@@ -57,6 +60,15 @@ export function startConsumer(
       filteredCount += 1;
       return "acknowledge";
     }
+    if (!message.groupId || !(spec.ownsGroups || spec.exclusive)) return deliver(record, message);
+    // The owner of a group handles its messages one at a time.
+    return groups.run(
+      async () => (stopping.signal.aborted ? { later: 0 } : deliver(record, message)),
+      JSON.stringify([message.destination.name, message.groupId]),
+    );
+  }
+
+  async function deliver(record: TransportRecord, message: Message): Promise<Outcome> {
     if (isExpired(message, Date.now())) return deadLetterExpired(context, spec, record, message);
     try {
       return toOutcome(

@@ -1,6 +1,7 @@
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
+import { applyOwnershipPolicy } from "../../core/ownership/consumers.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { Consumer } from "../api.ts";
 import { createClose } from "../shared/closing.ts";
@@ -60,7 +61,10 @@ export class ConsumerRegistry {
     checkConsumerArguments(handler, options);
     options.signal?.throwIfAborted();
     this.#createdCount += 1;
-    const spec = buildSpec(`c${this.#createdCount}`, destination, options, durable);
+    const spec = applyOwnershipPolicy(
+      buildSpec(`c${this.#createdCount}`, destination, options, durable),
+      this.#context.config.destinationPolicies,
+    );
     const registration: Registration = { spec };
     this.#registrations.set(spec.id, registration);
     try {
@@ -178,6 +182,7 @@ function buildSpec(
     ...(prefetchSize !== undefined && { prefetchSize }),
     ...(selector !== undefined && { selector }),
     ...(noLocal && { noLocal: true }),
+    ...(options.exclusive && destination.kind === "queue" && { exclusive: true }),
     ...(durable && { durable }),
   };
 }

@@ -52,6 +52,12 @@ export interface ConsumeOptions extends ConsumerOptions {
    * its own. The broker then assigns it a share of the messages, so it does not compete for them.
    */
   readonly prefetchSize?: number;
+  /**
+   * Asks for all of the queue's messages. Of several exclusive consumers, one is active and the
+   * others wait to take over. `concurrency` then defaults to 1.
+   * @default false, unless the queue's name ends in `?consumer.exclusive=true`
+   */
+  readonly exclusive?: boolean;
 }
 
 export interface SubscribeOptions extends ConsumerOptions {

@@ -28,6 +28,7 @@ const consumerOptions = listKeys<ConsumeOptions & SubscribeOptions>({
   priority: true,
   selector: true,
   prefetchSize: true,
+  exclusive: true,
   noLocal: true,
   concurrency: true,
   waitTimeSeconds: true,

@@ -13,6 +13,11 @@ export function checkConsumerArguments(handler: unknown, options: ConsumeOptions
       code: "INVALID_ARGUMENT",
     });
   }
+  if (options.exclusive !== undefined && typeof options.exclusive !== "boolean") {
+    throw new SpanMqError(`exclusive ${inspect(options.exclusive)} must be true or false`, {
+      code: "INVALID_ARGUMENT",
+    });
+  }
   checkInteger("priority", options.priority);
   checkInteger("prefetchSize", options.prefetchSize, 1);
   checkInteger("concurrency", options.concurrency, 1);

@@ -25,6 +25,8 @@ export interface DemandGroup {
    * subscriptions, or a connector on the path forces it to be durable.
    */
   readonly durable?: Durability;
+  /** Set for exclusive consumers: when the oldest connected, in epoch milliseconds. */
+  readonly exclusiveSince?: number;
 }
 
 export interface Durability {

@@ -7,7 +7,10 @@ import type { PresenceRecord } from "../presence/presence.ts";
 import type { DemandGroup, DemandRecord, DemandRoot, Durability } from "./demand.ts";
 import { exceedsSelectorLimit } from "./selectors.ts";
 
-type ConsumerSummary = Pick<DemandGroup, "priority" | "count" | "selectors" | "durable">;
+type ConsumerSummary = Pick<
+  DemandGroup,
+  "priority" | "count" | "selectors" | "durable" | "exclusiveSince"
+>;
 
 const tombstoneLifetimeMs = 24 * 3_600_000;
 
@@ -67,18 +70,20 @@ export function shouldPublishDemand(
 }
 
 function summarizeConsumers(presence: readonly PresenceRecord[], now: number): ConsumerSummary[] {
-  const groups = groupBy(presence, ({ priority, selector, durable }) =>
-    JSON.stringify([priority, selector, durable && true]),
+  const groups = groupBy(presence, ({ priority, selector, durable, exclusiveSince }) =>
+    JSON.stringify([priority, selector, durable && true, exclusiveSince !== undefined]),
   );
   return [...groups.values()].map((consumers) => {
     // A group is never empty. The default only satisfies the compiler.
     const [{ priority, selector, durable } = { priority: 0 }] = consumers;
     const count = consumers.reduce((sum, consumer) => sum + consumer.count, 0);
+    const exclusiveTimes = consumers.flatMap(({ exclusiveSince }) => exclusiveSince ?? []);
     return {
       priority,
       count,
       ...(selector !== undefined && { selectors: [selector] }),
       ...(durable && { durable: computeDurability(consumers, now) }),
+      ...(exclusiveTimes.length > 0 && { exclusiveSince: Math.min(...exclusiveTimes) }),
     };
   });
 }
@@ -94,8 +99,14 @@ function computeDurability(durables: readonly PresenceRecord[], now: number): Du
   return lastLeaseEnd > now ? {} : { offlineSince: lastLeaseEnd };
 }
 
-function buildGroupId({ priority, selectors = [], durable }: ConsumerSummary): string {
-  return [`${durable ? "durable " : ""}priority ${priority}`, ...selectors].join(" where ");
+function buildGroupId({
+  priority,
+  selectors = [],
+  durable,
+  exclusiveSince,
+}: ConsumerSummary): string {
+  const prefix = (durable ? "durable " : "") + (exclusiveSince === undefined ? "" : "exclusive ");
+  return [`${prefix}priority ${priority}`, ...selectors].join(" where ");
 }
 
 /**
@@ -143,8 +154,8 @@ export function findChangedBuckets(
 function toCanonicalJson(groups: readonly DemandGroup[]): string {
   return JSON.stringify(
     groups
-      .map(({ origin, group, path, priority, count, selectors, durable }) =>
-        JSON.stringify([origin, group, path, priority, count, selectors, durable]),
+      .map(({ origin, group, path, priority, count, selectors, durable, exclusiveSince }) =>
+        JSON.stringify([origin, group, path, priority, count, selectors, durable, exclusiveSince]),
       )
       .toSorted(),
   );

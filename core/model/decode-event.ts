@@ -37,6 +37,8 @@ const consumer = z
     prefetchSize: z.number().int().min(1).optional(),
     selector: nonEmptyString.optional(),
     noLocal: z.boolean().optional(),
+    exclusive: z.literal(true).optional(),
+    ownsGroups: z.literal(true).optional(),
     durable: durable.optional(),
   })
   .refine(

@@ -4,6 +4,7 @@ import type { Destination, DestinationKey } from "../destination/destination.ts"
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { LinkRecord } from "../link/link.ts";
 import type { Hello, PublicKey } from "../message/hello.ts";
+import type { GroupBucket } from "../ownership/groups.ts";
 import type { DurableSubscription } from "../presence/durable.ts";
 import type { ConnectionRecord, PresenceRecord } from "../presence/presence.ts";
 import type { SubscriptionTarget } from "../routing/plan.ts";
@@ -195,6 +196,8 @@ export interface StateRecords {
   hello: HelloRecord;
   /** Id: link id. */
   link: LinkRecord;
+  /** The owners of message groups. Dispatch writes them. Scope: destination key. Id: bucket. */
+  group: GroupBucket;
   /** The routing table that dispatch reads for a destination. Id: destination key. */
   view: DestinationView;
   /** Scope: topic key. Id: `link|<link>` or `own|<queue>`. */

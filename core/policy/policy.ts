@@ -32,6 +32,13 @@ interface DestinationPolicy {
   readonly useConsumerPriority: boolean;
   /** Sends all messages to the first consumer with capacity, instead of round robin. */
   readonly strictOrderDispatch: boolean;
+  /** Treats every consumer of the queue as exclusive. */
+  readonly allConsumersExclusiveByDefault?: boolean;
+  /**
+   * If true, each client consumer gets a private queue and can own message groups. If absent, the
+   * consumers of the shared SQS queue are one owner. If false, groups do not affect routing.
+   */
+  readonly messageGroups?: boolean;
   readonly deadLetterStrategy: DeadLetterStrategy;
   /** Milliseconds between checks of the backlog for expired messages. 0 disables the checks. */
   readonly expireMessagesPeriod: number;

@@ -21,11 +21,14 @@ export function buildClientPresence(
 ): PresenceRecord[] {
   return consumers.flatMap((consumer) => {
     const { id, destination, priority, prefetchSize, selector, durable } = consumer;
+    const { exclusive, exclusiveSince, ownsGroups } = consumer;
     return splitComposite(toDestination(destination)).map((part) => {
-      // The shared queue cannot serve topics, patterns, or one consumer's prefetch or selector.
+      // The shared queue cannot serve topics or patterns, or choose between its consumers.
       const needsClientQueue =
         part.kind === "topic" ||
         isPattern(part) ||
+        exclusive ||
+        ownsGroups ||
         prefetchSize !== undefined ||
         selector !== undefined;
       return {
@@ -37,6 +40,7 @@ export function buildClientPresence(
         ...(prefetchSize !== undefined && { prefetchSize }),
         ...(selector !== undefined && { selector }),
         ...(durable && { durable }),
+        ...(exclusiveSince !== undefined && part.kind === "queue" && { exclusiveSince }),
         ...(needsClientQueue ? { ownQueue: getClientQueueName(connection, consumer, part) } : {}),
       };
     });

@@ -15,6 +15,12 @@ export interface ConsumerSpec {
   readonly selector?: string;
   /** Topics only: skips messages that the same connection published. */
   readonly noLocal?: boolean;
+  /** Queues only: asks for all messages, in a private queue. */
+  readonly exclusive?: true;
+  /** When an exclusive consumer connected, in epoch milliseconds. The broker sets it. */
+  readonly exclusiveSince?: number;
+  /** Queues only: gets a private queue, so that it can own message groups by itself. */
+  readonly ownsGroups?: true;
   /** Topics only: the durable subscription to attach to. */
   readonly durable?: DurableKey;
 }
@@ -84,6 +90,8 @@ export interface PresenceRecord {
   readonly selector?: string;
   /** The JMS name of the consumer's client queue. If absent, it reads the shared queue. */
   readonly ownQueue?: string;
+  /** Set for an exclusive consumer: when it connected, in epoch milliseconds. */
+  readonly exclusiveSince?: number;
   /** Set for a durable subscription, which remains after its subscriber's lease ends. */
   readonly durable?: DurableKey;
   /**

@@ -97,7 +97,7 @@ type DropReason =
   | "forward-only"
   | "no-subscriber";
 type DeadLetterReason = "expired" | "not-permitted" | "undecodable" | "too-large" | "not-creatable";
-type RetryReason = "unknown-destination" | "not-ready";
+type RetryReason = "unknown-destination" | "not-ready" | "group-unavailable";
 
 /** The reasons in logs and metrics. Those listed here by value arise outside routing. */
 export type Reason =

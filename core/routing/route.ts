@@ -182,6 +182,17 @@ function keepLeastRecentlyVisited(
   return byLastVisit.get(Math.min(...byLastVisit.keys())) ?? [];
 }
 
+/** Lists the candidates that may receive the message, now or after a wait. */
+export function listReachable(
+  message: Message,
+  { candidates }: DestinationView,
+  context: Pick<RoutingContext, "connectors" | "replay">,
+): readonly Candidate[] {
+  return candidates.filter(
+    (candidate) => evaluateCandidate(candidate, message, context).verdict !== "suppress",
+  );
+}
+
 export function isEligible(
   candidate: Candidate,
   message: Message,

@@ -45,12 +45,23 @@ export interface FilteredSubscriber {
   readonly fed?: true;
 }
 
+/** Decides which of a queue's exclusive consumers is active. */
+export interface ExclusiveRank {
+  readonly priority: number;
+  /** When the consumer connected, in epoch milliseconds. */
+  readonly since: number;
+  /** The consumer's broker, which breaks ties. */
+  readonly broker: string;
+}
+
 interface CandidateBase {
   /** Must be stable, because it is part of the round-robin counter's name. */
   readonly id: string;
   readonly priority: number;
   /** The candidate's share of messages, relative to others of its priority. */
   readonly weight: number;
+  /** Set for an exclusive consumer, and for a link that leads to one. */
+  readonly exclusive?: ExclusiveRank;
   /** A message must match any of these. If absent, all messages match. */
   readonly selectors?: readonly string[];
 }

@@ -11,7 +11,7 @@ export type Deviation = { readonly dest: string; readonly what: string } & (
       /** True if SpanMQ's count is below every recorded count. */
       readonly fewer: boolean;
     }
-  | { readonly about: "order" | "durable" }
+  | { readonly about: "order" | "durable" | "groups" }
   /** A field of the last message that a consumer received. */
   | { readonly about: "message"; readonly field: string; readonly fewer: boolean }
   /** The total of all queue messages, received or still queued. */
@@ -32,12 +32,20 @@ export function findDeviations(scenario: Scenario, replay: Replay): readonly Dev
     ...compareReceivedCounts(scenario, replay),
     ...compareQueueTotal(scenario, replay),
     ...compareOrder(scenario, replay),
+    ...compareGroups(scenario, replay),
     ...compareLastMessages(scenario, replay),
     ...Object.entries(expected.snapshots ?? {}).flatMap(([label, { brokers }]) =>
       compareStates(brokers, replay.snapshots.get(label), `at ${label}`),
     ),
     ...compareStates(expected.finalState, replay.end, "at the end"),
   ];
+}
+
+function compareGroups({ expected }: Scenario, { splitGroups }: Replay): Deviation[] {
+  const recorded = expected.messageGroupsSeenByMoreThanOneConsumer;
+  if (recorded === undefined || matchesCount(recorded, splitGroups)) return [];
+  const what = `${splitGroups} groups reached several consumers, not ${JSON.stringify(recorded)}`;
+  return [{ about: "groups", dest: "", what }];
 }
 
 function compareReceivedCounts(

@@ -17,13 +17,6 @@ const missingFeatures: Readonly<Record<string, (scenario: Scenario) => boolean>>
     hasStep("request")(scenario) ||
     listConsumers(scenario).some(({ respond }) => respond) ||
     setsAttribute("bridgeTempDestinations", false)(scenario),
-  // On a single message, the group id is only a header.
-  "message groups": (scenario) =>
-    scenario.action.some(
-      (step) =>
-        step.do === "produce" && step.count > 1 && JSON.stringify(step).includes("JMSXGroup"),
-    ),
-  "exclusive consumers": mentions("consumer.exclusive"),
   "advisory messages": mentions("ActiveMQ.Advisory.", ({ setup, action }) => [setup, action]),
   "removed destinations": hasStep("removeDestination"),
 };
@@ -51,6 +44,7 @@ const supportedPolicyKeys: readonly string[] = [
   "rateDuration",
   "useConsumerPriority",
   "strictOrderDispatch",
+  "allConsumersExclusiveByDefault",
   "expireMessagesPeriod",
   "individualDeadLetter",
 ];

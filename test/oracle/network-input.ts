@@ -10,7 +10,9 @@ import type { Timeline } from "./timeline.ts";
  * Converts a recorded topology to a configuration, leaving out unsupported keys. Like ActiveMQ, the
  * brokers create any destination on first use.
  */
-export function toNetworkInput({ topology }: Scenario, timeline: Timeline): NetworkInput {
+export function toNetworkInput({ topology, action }: Scenario, timeline: Timeline): NetworkInput {
+  // See "Message groups" in docs/differences.md.
+  const groups = JSON.stringify(action).includes("JMSXGroupID") && { messageGroups: true };
   return {
     network: "oracle",
     brokers: Object.fromEntries(
@@ -23,7 +25,13 @@ export function toNetworkInput({ topology }: Scenario, timeline: Timeline): Netw
             ...toVirtualSettings(broker),
             autoCreateDestinations: ["queue://>", "topic://>"],
             destinationPolicies: [
-              ...policies.map((policy) => toPolicyInput(convertDurations(policy, timeline))),
+              ...policies.map((policy) => ({
+                ...toPolicyInput(convertDurations(policy, timeline)),
+                ...groups,
+              })),
+              ...(groups && !policies.some(({ dest }) => dest === "queue://>")
+                ? [{ destination: "queue://>", ...groups }]
+                : []),
               // ActiveMQ does not suppress duplicate topic messages by default.
               { destination: "topic://>", enableAudit: false },
             ],

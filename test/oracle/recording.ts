@@ -148,6 +148,7 @@ export interface Scenario {
   readonly notes?: string;
   readonly expected: {
     /** By `<broker> <destination>` of the consumers. */
+    readonly messageGroupsSeenByMoreThanOneConsumer?: Count;
     readonly totalReceivedByBrokerAndDest: Readonly<Record<string, Count>>;
     /** By consumer. */
     readonly distinctReceived: Readonly<Record<string, Count>>;

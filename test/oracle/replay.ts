@@ -39,6 +39,8 @@ export interface Replay {
   readonly consumers: readonly RecordedConsumer[];
   /** The last message that each consumer received. */
   readonly last: ReadonlyMap<string, Received>;
+  /** The number of message groups whose messages reached more than one consumer. */
+  readonly splitGroups: number;
   readonly snapshots: ReadonlyMap<string, Snapshot>;
   readonly end: Snapshot;
   readonly problems: readonly string[];
@@ -163,10 +165,20 @@ export async function replayScenario(scenario: Scenario): Promise<Replay> {
           .map((delivery) => [id, delivery] as const),
       ),
     ),
+    splitGroups: countSplitGroups(opened),
     snapshots,
     end: await takeSnapshot(net, brokers, opened),
     problems: net.problems(),
   };
+}
+
+function countSplitGroups(opened: readonly OpenConsumer[]): number {
+  const deliveries = opened.flatMap(({ spec, client }) =>
+    client.received.flatMap(({ message: { groupId } }) => (groupId ? [{ groupId, spec }] : [])),
+  );
+  return [...Map.groupBy(deliveries, ({ groupId }) => groupId).values()].filter(
+    (group) => new Set(group.map(({ spec }) => spec.id)).size > 1,
+  ).length;
 }
 
 function numberConsumerIds(id: string, count: number): string[] {
@@ -199,6 +211,9 @@ function toConsumeArguments(consumer: RecordedConsumer): Parameters<SimulatedCli
     priority: Number(priority),
     ...(size !== undefined && { prefetchSize: Number(size) }),
     ...(selector && { selector }),
+    ...(parseDestinationOptions(dest)["consumer.exclusive"] === "true" && {
+      exclusive: true as const,
+    }),
     ...(subscriptionName !== undefined && { durable: { clientID, subscriptionName } }),
   };
   return [destination, options, behaviour];

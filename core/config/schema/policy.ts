@@ -63,6 +63,15 @@ export const policySchema = z.strictObject(
     strictOrderDispatch: booleanSchema()
       .default(false)
       .describe("Send all messages to the first consumer with capacity instead of taking turns."),
+    allConsumersExclusiveByDefault: booleanSchema()
+      .exactOptional()
+      .describe("Treat every consumer of the queue as exclusive: one is active, the others wait."),
+    messageGroups: booleanSchema()
+      .exactOptional()
+      .describe(
+        "true keeps each message group with one client consumer. By default a group stays with " +
+          "one SQS queue, which several consumers may share. false ignores groups.",
+      ),
     expireMessagesPeriod: integerSchema(millisecondsRule, 0)
       .default(30_000)
       .describe(
@@ -93,7 +102,6 @@ export const policyConcept: ObjectDescription = {
   },
   unsupportedKeys: {
     "activemq-has-it": [
-      "allConsumersExclusiveByDefault",
       "gcInactiveDestinations",
       "gcWithNetworkConsumers",
       "inactiveTimeoutBeforeGC",

@@ -10,6 +10,7 @@ import { parseTopicArn } from "../../../core/destination/topic-arn.ts";
 import { connectionId } from "../../../core/ids.ts";
 import { decodeConsumed } from "../../../core/message/decode/decode.ts";
 import type { Message } from "../../../core/message/message.ts";
+import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
 import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import { buildClientPresence } from "../../../core/presence/consumers.ts";
@@ -122,7 +123,10 @@ export function createSimulatedClient(
     options: ConsumerOptions & Pick<ConsumerSpec, "destination">,
     behaviour: ConsumerBehaviour,
   ): string => {
-    const consumer: ConsumerSpec = { id: `c${consumers.length + 1}`, priority: 0, ...options };
+    const consumer = applyOwnershipPolicy(
+      { id: `c${consumers.length + 1}`, priority: 0, ...options },
+      broker.slice.destinationPolicies,
+    );
     behaviours.set(consumer.id, behaviour);
     consumers = [...consumers, consumer];
     return consumer.id;

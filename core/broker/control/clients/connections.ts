@@ -1,6 +1,7 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import { getDurableId } from "../../../destination/durable-queue.ts";
+import { stampExclusiveConsumers } from "../../../ownership/consumers.ts";
 import type { StateStore } from "../../../ports/state.ts";
 import {
   evaluateConnectionEvent,
@@ -47,7 +48,10 @@ export async function applyConnection(
 
   assertNoQueueBeingDeleted(stored?.value, reported);
   const { admitted, refused } = await admitConsumers(ports, config, reported, now);
-  const state = { ...reported, consumers: admitted };
+  const state = {
+    ...reported,
+    consumers: stampExclusiveConsumers(admitted, stored?.value, sentAt),
+  };
   const verdict = evaluateConnectionEvent(stored?.value, state, sentAt, now);
   if (verdict.verdict === "ignore") return { destinations: [] };
 

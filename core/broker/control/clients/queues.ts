@@ -1,5 +1,6 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
 import type { DrainResult } from "../../../model/events.ts";
+import { listExpiredOwnerQueues } from "../../../ownership/consumers.ts";
 import type { Stored } from "../../../ports/state.ts";
 import { findOrphanedQueues } from "../../../presence/connection.ts";
 import { buildClientPresence } from "../../../presence/consumers.ts";
@@ -26,6 +27,11 @@ export async function cleanUpClientQueues(
   now: number,
 ): Promise<Stored<ConnectionRecord>> {
   const orphans = findOrphanedQueues(stored.value, now);
+  for (const queue of listExpiredOwnerQueues(stored.value, now)) {
+    // Until the expiry is recorded, routing still names this consumer as the owner.
+    if (stored.value.phase !== "live")
+      await startDrain(ports, { to: "private", queue }, untrackedDrainOptions, now);
+  }
   // A private queue has no backlog counter or routing table for the scan to track.
   for (const { queue } of orphans.filter((entry) => entry.private))
     await startDrain(ports, { to: "private", queue }, untrackedDrainOptions, now);

@@ -13,6 +13,7 @@ import { getNextReconcileTime } from "../subscriptions/diff.ts";
 import { readVirtualState } from "../virtual/state.ts";
 import { computeDesiredState, type DesiredState } from "./desired.ts";
 import { deleteExpiredTombstone, getRecreateTime, recordRemovalProgress } from "./removal.ts";
+import { drainFormerOwners } from "./takeover.ts";
 
 /** The work that remains for the caller after it releases the lease. */
 export interface AppliedState {
@@ -101,6 +102,7 @@ async function applyRouting(
   const { missingQueues, errors } = await createPrivateQueues(ports.resources, snapshot, desired);
   const view = buildView(snapshot, desired, missingQueues);
   const storedView = await writeView(stateStore, key, snapshot.view, view, currentTime());
+  if (view) await drainFormerOwners(ports, snapshot, view.candidates, now);
   const failures = await applySubscriptionEffects(ports, snapshot, desired.subscribers, now);
   if (view?.readyAt === notReady && !mustWaitForLinks(snapshot, failures, now)) {
     const readyAt = currentTime() + config.subscriptionGrace * 1_000;

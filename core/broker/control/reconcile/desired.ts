@@ -6,6 +6,7 @@ import { computeLocalDemand, shouldPublishDemand } from "../../../demand/publish
 import { computeVirtualDemand } from "../../../demand/virtual.ts";
 import { isPattern } from "../../../destination/filter.ts";
 import type { LinkId } from "../../../ids.ts";
+import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
@@ -86,10 +87,11 @@ function planQueueRouting(
   demand: DemandByLink,
 ): Routing {
   const { destination } = snapshot;
-  const candidates = [
+  const receivers = [
     ...buildLocalCandidates(live),
     ...buildLinkCandidates(demand, getStoppedLinks(snapshot)),
   ];
+  const candidates = markExclusiveCandidates(receivers, snapshot.slice.broker, live, demand);
   return {
     ...noRouting,
     ownQueues: destination.kind === "queue" ? live.flatMap(({ ownQueue }) => ownQueue ?? []) : [],

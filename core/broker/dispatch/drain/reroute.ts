@@ -224,6 +224,8 @@ function toRerouteResult(
   }
   const rateLimited = planned.plan.reason === "rate-limit";
   const base = { record, planned, ...(rateLimited && { rateLimited }) };
+  if (planned.plan.reason === "group-unavailable")
+    return { ...base, status: "failed", retryAt: now + rejectedRetryMs };
   if (!result) return { ...base, status: planned.plan.plan === "drop" ? "moved" : "stays" };
   if (isComplete(result)) return { ...base, status: "moved" };
   const delayMs = result.outcome === "in-progress" ? result.retryAfterMs : rejectedRetryMs;

@@ -7,39 +7,42 @@ import {
   toDestinationKey,
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { Hash } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
+import { findExclusiveOwner } from "../../../ownership/exclusive.ts";
+import { isPlannedReceiver } from "../../../ownership/groups.ts";
 import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { DepthEstimates } from "../../../ports/queues.ts";
-import type { Counters, ViewReader } from "../../../ports/state.ts";
+import type { Counters, StateStore, ViewReader } from "../../../ports/state.ts";
 import { evaluateAdmission } from "../../../routing/admission.ts";
 import { withExpiryCheck } from "../../../routing/expiry.ts";
 import { type FifoBlockers, planFifoRoute } from "../../../routing/fifo.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
 import { getReplayWindow } from "../../../routing/replay.ts";
 import {
-  planForCandidate,
+  listReachable,
   type Route,
   routeAroundOpenBreakers,
   routeTopic,
 } from "../../../routing/route.ts";
 import { filterViewForMessage, findFailingSelectors } from "../../../routing/selector-match.ts";
-import { assignShares, getShareCounterName } from "../../../routing/shares.ts";
 import type { Candidate, DestinationView } from "../../../routing/view.ts";
 import { isDeclaredOrCreatable } from "../../auto-create.ts";
 import type { BacklogPorts } from "../../backlog/queues.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
+import { balanceGroup, balanceLoad } from "./balance.ts";
 import { readBlockers } from "./blockers.ts";
 import { type CapacityLookup, loadCapacity } from "./capacity.ts";
+import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
 
 export interface PlanPorts extends BacklogPorts {
   readonly identity: BrokerIdentity;
   readonly views: ViewReader;
+  readonly stateStore: StateStore;
   readonly depthEstimates: DepthEstimates;
 }
 
@@ -56,18 +59,16 @@ interface PlanningContext {
   readonly getBlockers: (view: DestinationView) => FifoBlockers;
   readonly rates: RateLimiter;
   readonly prefetch: PrefetchTracker;
+  readonly groupOwners?: GroupOwners;
   readonly counters: Counters;
   readonly hash: Hash;
   readonly now: number;
 }
 
-/** A route is either a final plan or a set of candidates that share the load. */
-type RoutedMessage = RoutableMessage & { readonly route: Route };
-
 /**
  * Decides where each message of a batch goes: for example to a local consumer, over a link to
  * another broker, or into a backlog. Returns the plans in input order. It advances load-balancing
- * and rate counters, but sends nothing.
+ * and rate counters and stores the owners of message groups, but sends nothing.
  */
 export async function planRoutes(
   ports: PlanPorts,
@@ -76,7 +77,8 @@ export async function planRoutes(
   now: number,
 ): Promise<readonly PlannedMessage[]> {
   const context = await loadContext(ports, messages, broker, now);
-  const planned = await planWithinLimits(context, messages);
+  const groupOwners = await loadGroupOwners(ports, context, messages);
+  const planned = await planWithinLimits({ ...context, groupOwners }, messages);
   return planned.map((entry) => attachFailingSelectors(context, entry));
 }
 
@@ -114,6 +116,37 @@ async function loadContext(
     hash: ports.identity.hash,
     now,
   };
+}
+
+/** Makes no call unless a message of a standard queue has a group id and a possible receiver. */
+function loadGroupOwners(
+  { stateStore }: PlanPorts,
+  context: PlanningContext,
+  messages: readonly RoutableMessage[],
+): Promise<GroupOwners> {
+  const grouped = messages.flatMap((routable): GroupedMessage[] => {
+    const { destination, groupId } = routable.message;
+    if (!groupId || destination.kind !== "queue" || isFifo(destination)) return [];
+    if (context.getPolicy(destination).messageGroups === false || routable.expiryReport) return [];
+    const view = context.views.get(toDestinationKey(destination));
+    return view && view.candidates.length > 0 ? [{ routable, view }] : [];
+  });
+
+  function listReceivers({ routable, view }: GroupedMessage): readonly Candidate[] {
+    const { matchingView, options } = prepareQueueRoute(context, routable, view);
+    return listReachable(routable.message, matchingView, options);
+  }
+
+  async function chooseOwner({ routable, view }: GroupedMessage): Promise<Candidate | undefined> {
+    const route = routeQueueMessage(context, routable, view);
+    if (route.route === "share") return balanceGroup(context, routable, route.candidates);
+    return listReceivers({ routable, view }).find((receiver) =>
+      isPlannedReceiver(receiver, route.plan),
+    );
+  }
+
+  const { hash, now } = context;
+  return assignGroupOwners({ stateStore, hash, now, listReceivers, chooseOwner }, grouped);
 }
 
 /**
@@ -161,11 +194,12 @@ function routeMessage(context: PlanningContext, routable: RoutableMessage): Rout
   return { route: "plan", plan: routeTopic(message, view, connectors, now, openBreakers) };
 }
 
-function routeQueueMessage(
+/** Narrows a queue's candidates by their selectors, and then to the exclusive consumer, if any. */
+function prepareQueueRoute(
   context: PlanningContext,
   routable: RoutableMessage,
   fullView: DestinationView,
-): Route {
+) {
   const { now } = context;
   const { message, arrivedAt } = routable;
   const policy = context.getPolicy(message.destination);
@@ -180,6 +214,21 @@ function routeQueueMessage(
     spent: context.rates.getLimitedLinks(routable),
     full: context.prefetch.getFullLinks(routable),
   };
+  const { allConsumersExclusiveByDefault: areAllExclusive } = policy;
+  const mayHaveOwner = areAllExclusive || fullView.candidates.some(({ exclusive }) => exclusive);
+  const owner =
+    mayHaveOwner &&
+    findExclusiveOwner(listReachable(message, matchingView, options), areAllExclusive);
+  return { options, matchingView: owner ? { ...matchingView, candidates: [owner] } : matchingView };
+}
+
+function routeQueueMessage(
+  context: PlanningContext,
+  routable: RoutableMessage,
+  fullView: DestinationView,
+): Route {
+  const { message, arrivedAt } = routable;
+  const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
   if (isFifo(message.destination)) {
     const blockers = { ...context.getBlockers(matchingView) };
     // A message that was read from the backlog must not wait behind that backlog.
@@ -187,7 +236,11 @@ function routeQueueMessage(
     const plan = planFifoRoute(message, matchingView, options, blockers, context.hash);
     return { route: "plan", plan };
   }
-  return routeAroundOpenBreakers(context.openBreakers, message, matchingView, {
+  const owner = context.groupOwners?.get(message);
+  if (owner === "unavailable")
+    return { route: "plan", plan: { plan: "later", reason: "group-unavailable" } };
+  const view = owner ? { ...matchingView, candidates: [owner] } : matchingView;
+  return routeAroundOpenBreakers(context.openBreakers, message, view, {
     ...options,
     hasCapacity: context.getCapacity(matchingView),
   });
@@ -243,54 +296,4 @@ function attachFailingSelectors(
   const view = views.get(toDestinationKey(planned.message.destination));
   const failing = view ? findFailingSelectors(planned.message, view) : [];
   return failing.length > 0 ? { ...planned, failing } : planned;
-}
-
-/**
- * Picks one candidate for each message that has several, by a weighted round-robin schedule. It
- * makes one counter call per destination and set of candidates.
- */
-async function balanceLoad(
-  { counters, hash }: PlanningContext,
-  routed: readonly RoutedMessage[],
-): Promise<readonly PlannedMessage[]> {
-  const chosen = new Map<RoutedMessage, Candidate | undefined>();
-  const byCounter = groupBy(routed, (entry) => getShareCounter(entry, hash));
-  await Promise.all(
-    [...byCounter].map(async ([counter, group]) => {
-      const route = group[0]?.route;
-      if (counter === undefined || route?.route !== "share") return;
-      const firstTurn = await reserveTurns(counters, hash, counter, group);
-      const candidates = assignShares(route.candidates, firstTurn, group.length);
-      for (const [index, entry] of group.entries()) chosen.set(entry, candidates[index]);
-    }),
-  );
-  return routed.map((entry) => {
-    const { route, ...routable } = entry;
-    if (route.route === "plan") return { ...routable, plan: route.plan };
-    return { ...routable, plan: planForCandidate(chosen.get(entry) as Candidate, entry.message) };
-  });
-}
-
-/**
- * Reserves one turn of the schedule per message and returns the first. If the counter fails, a hash
- * picks the turn, so the shares still hold on average.
- */
-async function reserveTurns(
-  counters: Counters,
-  hash: Hash,
-  counter: string,
-  messages: readonly RoutableMessage[],
-): Promise<number> {
-  try {
-    return (await counters.add(counter, messages.length)) - messages.length;
-  } catch {
-    // Eight hex digits give a 32-bit number.
-    return Number.parseInt(hash(messages.map(({ ref }) => ref).join()).slice(0, 8), 16);
-  }
-}
-
-function getShareCounter({ route, message }: RoutedMessage, hash: Hash): string | undefined {
-  return route.route === "share"
-    ? getShareCounterName(toDestinationKey(message.destination), route.candidates, hash)
-    : undefined;
 }
