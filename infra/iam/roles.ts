@@ -59,6 +59,12 @@ export function getDispatchPermissions(topology: Topology): readonly Permission[
       resources: [stateTableArn],
       conditions: restrictToPartitions("counter#*"),
     },
+    {
+      // The owners of message groups.
+      actions: ["dynamodb:PutItem"],
+      resources: [stateTableArn],
+      conditions: restrictToPartitions("group#*"),
+    },
     { actions: auditActions, resources: [local.tableArn(local.auditTable)] },
     { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
   ];

@@ -122,6 +122,14 @@ function isCountKind(about: Deviation["about"]): boolean {
   return about === "received" || about === "distinct" || about === "depth";
 }
 
+/** With producers on two brokers, a broker assigns new groups after one consumer has some. */
+function isGroupAssignedInTurn({ about }: Deviation, { action }: Scenario): boolean {
+  const brokers = action.flatMap((step) =>
+    step.do === "produce" && JSON.stringify(step).includes("JMSXGroupID") ? [step.broker] : [],
+  );
+  return ["received", "distinct", "groups"].includes(about) && new Set(brokers).size > 1;
+}
+
 function hasMoreMessages(deviation: Deviation): boolean {
   return (
     (deviation.about === "received" ||

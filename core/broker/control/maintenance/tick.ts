@@ -2,6 +2,7 @@ import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { getOwnExisting } from "../../../destination/existing.ts";
 import type { ControlEvent } from "../../../model/events.ts";
+import { listExpiredOwnerQueues } from "../../../ownership/consumers.ts";
 import type { EventSender, OutgoingEvent } from "../../../ports/control.ts";
 import type { StateStore, TableIdentity } from "../../../ports/state.ts";
 import { findOrphanedQueues, getConnectionPhase } from "../../../presence/connection.ts";
@@ -103,10 +104,14 @@ async function listDueChecks(
   return listDueBacklogChecks(identity, queues, drains, now);
 }
 
-/** Whether the connection has reached its next stage of expiry, or has unused queues to delete. */
+/** Whether the connection has reached its next stage of expiry, or has queues to clean up. */
 function needsExpiry(connection: ConnectionRecord, now: number): boolean {
   const hasNewPhase = getConnectionPhase(connection, now) !== connection.phase;
-  return hasNewPhase || findOrphanedQueues(connection, now).length > 0;
+  return (
+    hasNewPhase ||
+    listExpiredOwnerQueues(connection, now).length > 0 ||
+    findOrphanedQueues(connection, now).length > 0
+  );
 }
 
 function createExpiryEvent({ self }: BrokerIdentity, connection: string): OutgoingEvent {
