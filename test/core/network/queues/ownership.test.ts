@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
-import type { RecordKind } from "../../../../core/model/records.ts";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
+import type { RecordKind } from "../../../../core/model/records.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../../support/simulator/client.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 
@@ -146,7 +146,9 @@ describe("message groups", () => {
     const failure = vi
       .spyOn(stateStore, "write")
       .mockImplementation((kind, ...rest) =>
-        kind === "group" ? Promise.reject(new Error("throttled")) : write<RecordKind>(kind, ...rest),
+        kind === "group"
+          ? Promise.reject(new Error("throttled"))
+          : write<RecordKind>(kind, ...rest),
       );
     net.send("a", queue, ["plain"]);
     await sendToGroups(net, ["g"]);
