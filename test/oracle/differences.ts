@@ -51,11 +51,12 @@ export const allowedDifferences: Readonly<
   "one-copy": lacksVirtualDuplicates,
 
   "exact-shares": ({ about, dest }, scenario) =>
-    isCountKind(about) &&
-    (listConsumers(scenario).some(
-      (consumer) => fillsPrefetch(consumer) && stripOptions(consumer.dest) === dest,
-    ) ||
-      hasMixedSelectors(dest, scenario)),
+    isGroupAssignedInTurn(about, scenario) ||
+    (isCountKind(about) &&
+      (listConsumers(scenario).some(
+        (consumer) => fillsPrefetch(consumer) && stripOptions(consumer.dest) === dest,
+      ) ||
+        hasMixedSelectors(dest, scenario))),
 };
 
 /** Returns the id of the documented difference that explains a deviation, if there is one. */
@@ -123,7 +124,7 @@ function isCountKind(about: Deviation["about"]): boolean {
 }
 
 /** With producers on two brokers, a broker assigns new groups after one consumer has some. */
-function isGroupAssignedInTurn({ about }: Deviation, { action }: Scenario): boolean {
+function isGroupAssignedInTurn(about: Deviation["about"], { action }: Scenario): boolean {
   const brokers = action.flatMap((step) =>
     step.do === "produce" && JSON.stringify(step).includes("JMSXGroupID") ? [step.broker] : [],
   );
