@@ -1,0 +1,108 @@
+import rhea, { type Connection, type Sender, type Session, type Typed } from "rhea";
+import type { Reader, TypeDesc, Writer } from "rhea/typings/types.js";
+
+// Every use of rhea beyond its declared interface. package.json pins rhea's exact version.
+
+interface Frame {
+  readonly performative: { message_format?: number; name?: string; target?: unknown };
+}
+type FrameHandlers = Record<"on_transfer" | "on_attach", (frame: Frame) => void>;
+
+const codec = rhea.types as unknown as {
+  readonly Reader: typeof Reader;
+  readonly Writer: typeof Writer;
+  Map32(keysAndValues: Typed[]): Typed;
+};
+const coordinatorDescriptor = 0x30;
+
+/** Reads 64-bit integers and timestamps as eight bytes, because rhea rounds some beyond 2^53. */
+export class ExactReader extends codec.Reader {
+  override read_fixed_width(type: TypeDesc): number | Buffer {
+    const is64Bit = type.width === 8 && type.name !== "Double";
+    return is64Bit ? this.read_bytes(8) : super.read_fixed_width(type);
+  }
+
+  /** Array items can take no bytes, so a corrupt count could otherwise exhaust the memory. */
+  override read_array_items(count: number, type: TypeDesc): Typed[] {
+    if (type.width === 0) return [];
+    if (count > this.remaining()) throw new Error("An array is longer than the message.");
+    return super.read_array_items(count, type);
+  }
+}
+
+export function writeValues(values: readonly Typed[]): Buffer {
+  const writer = new codec.Writer(Buffer.allocUnsafe(2048));
+  for (const value of values) writer.write(value);
+  return writer.toBuffer();
+}
+
+export function wrapMap(keysAndValues: Typed[]): Typed {
+  return codec.Map32(keysAndValues);
+}
+
+/**
+ * Makes the session's `message` events carry bytes, as they do for any format other than 0. rhea's
+ * decoder drops number types, and closes the connection when one message is malformed.
+ */
+export function receiveUndecoded(session: Session): void {
+  interceptFrames(session, "on_transfer", ({ performative }) => {
+    performative.message_format = 1;
+  });
+}
+
+/** Opens a link to the broker's transaction coordinator, a kind of target that rhea lacks. */
+export function openCoordinator(session: Session): Sender {
+  const sender = session.open_sender({});
+  const { local } = sender as unknown as { local: { attach: Frame["performative"] } };
+  const capability = rhea.types.wrap_symbol("amqp:local-transactions");
+  local.attach.target = rhea.types.wrap_described([capability], coordinatorDescriptor);
+  interceptFrames(session, "on_attach", ({ performative }) => {
+    if (performative.name === sender.name) performative.target = undefined;
+  });
+  return sender;
+}
+
+/**
+ * Passes the undecoded outcome of each delivery that the session sends to `listener`. rhea does not
+ * know a coordinator's outcomes, and would print them to the console.
+ */
+export function interceptOutcomes(
+  session: Session,
+  listener: (deliveryId: number, outcome: Typed) => void,
+): void {
+  type Disposition = { first: number; last?: number; settled: boolean; state?: Typed | undefined };
+  const { outgoing } = session as unknown as {
+    outgoing: { on_disposition(fields: Disposition): void };
+  };
+  const handle = outgoing.on_disposition.bind(outgoing);
+  outgoing.on_disposition = (fields) => {
+    const { first, last, settled, state } = fields;
+    handle({ first, last: last ?? first, settled });
+    if (!state?.descriptor) return;
+    for (let id = first; id <= (last ?? first); id++) listener(id, state);
+  };
+}
+
+/** Writes the frames that rhea would write on the next tick. */
+export function flushFrames(connection: Connection): void {
+  connection._process();
+}
+
+/** rhea keeps its heartbeat timers running after a socket is destroyed. */
+export function stopHeartbeats(connection: Connection): void {
+  connection.socket_ready = false;
+  connection.eof();
+}
+
+function interceptFrames(
+  session: Session,
+  name: keyof FrameHandlers,
+  edit: (frame: Frame) => void,
+): void {
+  const handlers = session as unknown as FrameHandlers;
+  const handle = handlers[name].bind(session);
+  handlers[name] = (frame) => {
+    edit(frame);
+    handle(frame);
+  };
+}

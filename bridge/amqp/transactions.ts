@@ -1,0 +1,78 @@
+import rhea, { type Delivery, type Sender, type Session, type Typed } from "rhea";
+import type { AmqpConnection } from "./connection.ts";
+import { describeFailure } from "./errors.ts";
+import { interceptOutcomes, openCoordinator, writeValues } from "./rhea-internals.ts";
+
+const { wrap_described: describe, unwrap } = rhea.types;
+const valueSectionPrefix = Buffer.from([0x00, 0x53, 0x77]);
+const descriptors = {
+  accepted: 0x24,
+  declare: 0x31,
+  discharge: 0x32,
+  declared: 0x33,
+  transactionalState: 0x34,
+};
+
+/**
+ * Acknowledges messages in local transactions, for AT_MOST_ONCE.
+ *
+ * Crash window: a broker does not confirm a plain acknowledgement. If it died before storing one,
+ * it would redeliver a message that the bridge has already sent. A commit is confirmed.
+ */
+export class TransactedAcknowledger {
+  readonly #connection: AmqpConnection;
+  readonly #coordinator: Sender;
+  readonly #requests = new Map<number, (outcome: Typed) => void>();
+  #transactionId: Typed | undefined;
+  #waiting: Delivery[] | undefined;
+  #lastCommit: Promise<void> = Promise.resolve();
+
+  constructor(connection: AmqpConnection, session: Session) {
+    this.#connection = connection;
+    this.#coordinator = openCoordinator(session);
+    interceptOutcomes(session, (id, outcome) => {
+      this.#requests.get(id)?.(outcome);
+      this.#requests.delete(id);
+    });
+  }
+
+  /** Starts a transaction. Call it once before the first `acknowledge`. */
+  async begin(): Promise<void> {
+    const outcome = await this.#request(describe([], descriptors.declare), descriptors.declared);
+    this.#transactionId = outcome.value[0];
+  }
+
+  /** One commit runs at a time. All calls that arrive meanwhile share the next one. */
+  acknowledge(deliveries: readonly Delivery[]): Promise<void> {
+    if (!this.#waiting) {
+      this.#waiting = [];
+      this.#lastCommit = this.#lastCommit.then(() => this.#commit());
+    }
+    for (const delivery of deliveries) this.#waiting.push(delivery);
+    return this.#lastCommit;
+  }
+
+  async #commit(): Promise<void> {
+    this.#connection.throwIfEnded();
+    const accepted = describe([], descriptors.accepted);
+    const state = describe([this.#transactionId, accepted], descriptors.transactionalState);
+    for (const delivery of this.#waiting ?? []) delivery.update(true, state);
+    this.#waiting = undefined;
+    // rhea would otherwise write the commit before the acknowledgements.
+    this.#connection.flush();
+    const commit = describe([this.#transactionId, false], descriptors.discharge);
+    await Promise.all([this.#request(commit, descriptors.accepted), this.begin()]);
+  }
+
+  async #request(command: Typed, expectedOutcome: number): Promise<Typed> {
+    const outcome = await this.#connection.wait<Typed>((resolve) => {
+      // rhea cannot nest descriptors, so the amqp-value section's descriptor is written by hand.
+      const payload = Buffer.concat([valueSectionPrefix, writeValues([command])]);
+      this.#requests.set(this.#coordinator.send(payload, undefined, 0).id, resolve);
+    });
+    if (outcome.descriptor.value === expectedOutcome) return outcome;
+    const reason = describeFailure(unwrap(outcome.value[0]) ?? {});
+    this.#connection.fail(`The broker refused a transaction, which AT_MOST_ONCE needs. ${reason}`);
+    return this.#connection.waitForFailure();
+  }
+}

@@ -1,0 +1,67 @@
+import { randomInt } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { keyStoreFile, startJava } from "./java.ts";
+
+export type BrokerKind = "classic" | "artemis";
+
+export interface Broker {
+  readonly kind: BrokerKind;
+  /** The port of the native protocol: OpenWire or Core. */
+  readonly jmsPort: number;
+  readonly amqpPort: number;
+  readonly tlsPort: number;
+  /** Counts the messages in a queue, unacknowledged ones included. */
+  depth(queue: string): Promise<number>;
+  /** Sends SIGKILL, then starts the broker again with the same ports and journal. */
+  killAndRestart(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+interface BrokerOptions {
+  /** Queues to declare on Artemis. Other queues are created on first use. */
+  readonly queues?: readonly string[];
+  readonly parentFolder?: string;
+  readonly javaFlags?: string[];
+}
+
+/** Starts a persistent broker on loopback. Call `prepareJava` first. */
+export async function startBroker(kind: BrokerKind, options: BrokerOptions = {}): Promise<Broker> {
+  const folder = mkdtempSync(join(options.parentFolder ?? tmpdir(), "spanmq-broker-"));
+  const ports = {
+    jmsPort: await findFreePort(),
+    amqpPort: await findFreePort(),
+    tlsPort: await findFreePort(),
+  };
+  const queues = ["ActiveMQ.DLQ", ...(options.queues ?? [])];
+  const settings = { kind, folder, keyStore: keyStoreFile, queues, ...ports };
+  const javaOptions = { cwd: folder, flags: options.javaFlags };
+  let java = await startJava("Broker", settings, javaOptions);
+  return {
+    kind,
+    ...ports,
+    depth: (queue) => java.request({ queue }),
+    async killAndRestart() {
+      await java.kill();
+      java = await startJava("Broker", settings, javaOptions);
+    },
+    async stop() {
+      await java.kill();
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Below the ephemeral range, so that no outgoing connection takes a port during a restart. */
+let nextPort = randomInt(20_000, 30_000);
+
+async function findFreePort(): Promise<number> {
+  const port = nextPort++;
+  const isFree = await new Promise<boolean>((resolve) => {
+    const server = createServer().once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  });
+  return isFree ? port : findFreePort();
+}

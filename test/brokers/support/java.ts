@@ -1,0 +1,117 @@
+import { execFileSync, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { createInterface } from "node:readline";
+
+/** The only user of the test brokers. `Broker.java` has the same values. */
+export const login = { username: "bridge", password: "test-password" };
+
+const sources = join(import.meta.dirname, "../java");
+const cache = join(import.meta.dirname, "../../../.cache/brokers");
+const classPath = [join(cache, "classes"), join(cache, "lib/*")].join(delimiter);
+const quickStartFlags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+
+export const keyStoreFile = join(cache, "tls/broker.p12");
+/** The brokers' self-signed certificate. It is valid for 127.0.0.1 only. */
+export const certificateFile = join(cache, "tls/broker.pem");
+
+export interface JavaProcess {
+  readonly pid: number;
+  /** Writes one JSON line and resolves with the result that answers it. */
+  request<T>(fields: object): Promise<T>;
+  /** Sends SIGKILL and waits for the exit. */
+  kill(): Promise<void>;
+}
+
+/** Downloads the jars, compiles the Java sources and creates a certificate, unless cached. */
+export function prepareJava(): void {
+  const pom = join(sources, "pom.xml");
+  const files = readdirSync(sources)
+    .filter((name) => name.endsWith(".java"))
+    .map((name) => join(sources, name));
+  buildOnce("lib", [pom], (folder) => {
+    const goal = "dependency:copy-dependencies";
+    runTool("mvn", ["-B", "-q", "-f", pom, goal, `-DoutputDirectory=${folder}`]);
+  });
+  buildOnce("classes", [pom, ...files], (folder) => {
+    runTool("javac", ["-proc:none", "-cp", classPath, "-d", folder, ...files]);
+  });
+  buildOnce("tls", [], () => {
+    const store = ["-keystore", keyStoreFile, "-storepass", login.password];
+    const subject = ["-dname", "CN=test-broker", "-ext", "san=ip:127.0.0.1", "-validity", "3650"];
+    runTool("keytool", ["-genkeypair", "-keyalg", "EC", ...subject, ...store]);
+    runTool("keytool", ["-exportcert", "-rfc", "-file", certificateFile, ...store]);
+  });
+}
+
+/** Starts a class of `../java` and waits until it is ready. It ends when this process does. */
+export async function startJava(
+  mainClass: string,
+  settings: object,
+  { cwd = cache, flags = quickStartFlags }: { cwd?: string; flags?: string[] | undefined } = {},
+): Promise<JavaProcess> {
+  const properties = [
+    "-Dfile.encoding=UTF-8",
+    "-Dstdout.encoding=UTF-8",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+  ];
+  const args = [...flags, ...properties, "-cp", classPath, mainClass, JSON.stringify(settings)];
+  const child = spawn("java", args, { cwd });
+  let log = "";
+  function appendToLog(text: unknown): void {
+    log = `${log}${text}`.slice(-4000);
+  }
+  child.on("error", appendToLog);
+  child.stdin.on("error", appendToLog);
+  child.stderr.on("data", appendToLog);
+  const exited = new Promise<void>((resolve) => child.once("close", () => resolve()));
+  const failed = exited.then(() => Promise.reject(new Error(`${mainClass} exited.\n${log}`)));
+
+  const ready = Promise.withResolvers<void>();
+  const requests: PromiseWithResolvers<unknown>[] = [];
+  createInterface({ input: child.stdout }).on("line", (line) => {
+    if (line === "ready") return ready.resolve();
+    if (!line.startsWith("{")) return appendToLog(line);
+    const { id, result, error } = JSON.parse(line);
+    if (error) requests[id]?.reject(new Error(error));
+    else requests[id]?.resolve(result);
+  });
+  await Promise.race([ready.promise, failed]);
+
+  return {
+    pid: child.pid ?? 0,
+    request<T>(fields: object) {
+      const answer = Promise.withResolvers<unknown>();
+      const id = requests.push(answer) - 1;
+      child.stdin.write(`${JSON.stringify({ id, ...fields })}\n`);
+      return Promise.race([answer.promise as Promise<T>, failed]);
+    },
+    kill() {
+      child.kill("SIGKILL");
+      return exited;
+    },
+  };
+}
+
+function buildOnce(name: string, inputs: string[], build: (folder: string) => void): void {
+  const folder = join(cache, name);
+  const hash = createHash("sha256");
+  for (const input of inputs) hash.update(readFileSync(input));
+  const stamp = join(folder, `${hash.digest("hex")}.built`);
+  if (existsSync(stamp)) return;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  build(folder);
+  writeFileSync(stamp, "");
+}
+
+function runTool(tool: string, args: string[]): void {
+  const JAVA_TOOL_OPTIONS = [process.env.JAVA_TOOL_OPTIONS ?? "", ...quickStartFlags].join(" ");
+  try {
+    execFileSync(tool, args, { stdio: "pipe", env: { ...process.env, JAVA_TOOL_OPTIONS } });
+  } catch (cause) {
+    const { stdout, message } = cause as Error & { stdout?: Buffer };
+    throw new Error(`The brokers need JDK 17 or later and Maven. ${message}\n${stdout ?? ""}`);
+  }
+}
