@@ -21,4 +21,6 @@ export {
 } from "../core/jms-bridge/runner/provider.ts";
 export type { BridgeSettings } from "../core/jms-bridge/runner/settings.ts";
 export type { BridgeCounters, BridgeStateName } from "../core/jms-bridge/state.ts";
+export type { AmqpLogin, AmqpOptions } from "./amqp/options.ts";
+export { amqpSource, amqpTarget } from "./amqp/provider.ts";
 export { createJmsBridge, type JmsBridgeOptions, type StandaloneBridge } from "./create.ts";
