@@ -43,6 +43,8 @@ export interface NetworkConnector {
   readonly syncDurableSubs?: boolean;
   /** Follows the demand of the peer's virtual destinations. If absent, only of virtual topics. */
   readonly useVirtualDestSubs?: boolean;
+  /** If absent, `carriesTemporary` derives it from the other settings. */
+  readonly bridgeTempDestinations?: boolean;
   /** Ignores demand and forwards only static includes. */
   readonly staticBridge: boolean;
   /** Comma-separated consumer advisories to listen to. Defaults to the dynamic includes. */

@@ -77,6 +77,7 @@ function createConnector(
     destinationFilter,
     removed,
     useVirtualDestSubs,
+    bridgeTempDestinations,
     ...connector
   }: ConnectorFile,
 ): NetworkConnector {
@@ -84,6 +85,7 @@ function createConnector(
     ...connector,
     ...(destinationFilter !== undefined && { destinationFilter }),
     ...(useVirtualDestSubs !== undefined && { useVirtualDestSubs }),
+    ...(bridgeTempDestinations !== undefined && { bridgeTempDestinations }),
     ...(removed && { removed }),
     link: linkId(from, connector.name),
     from,

@@ -95,6 +95,12 @@ export const connectorSchema = z.strictObject(
       .describe(
         "Follow the demand of the peer's virtual destinations. Default: only of its virtual topics.",
       ),
+    bridgeTempDestinations: booleanSchema()
+      .optional()
+      .describe(
+        "Forward messages for temporary destinations, such as replies. Default: true, unless " +
+          "staticBridge, destinationFilter or dynamicallyIncludedDestinations restricts demand.",
+      ),
     staticBridge: booleanSchema()
       .default(false)
       .describe("Ignore demand and forward only static includes."),
@@ -121,7 +127,7 @@ export const connectorConcept: ObjectDescription = {
   label: "a network connector",
   keys: Object.keys(connectorSchema.shape).filter((key) => !isIgnoredKey(key)),
   unsupportedKeys: {
-    "activemq-has-it": ["bridgeTempDestinations", "advisoryForFailedForward"],
+    "activemq-has-it": ["advisoryForFailedForward"],
     "meaningless-on-aws": ["brokerName", "brokerURL", "bridgeFactory"],
   },
 };
