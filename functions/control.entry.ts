@@ -1,4 +1,5 @@
 import type { Context } from "aws-lambda";
+import { createDestinationGuard } from "../aws/destinations/guard.ts";
 import { createResourceManager } from "../aws/destinations/resources.ts";
 import { createMessageSender } from "../aws/destinations/sender.ts";
 import { createTableIdentity } from "../aws/dynamodb/counters.ts";
@@ -41,6 +42,7 @@ export async function create(env: Environment) {
     // Sends link health checks.
     probes: createProbeSender(addressResolver, peerSqs),
     resources: createResourceManager({ addressResolver, network, sqs, sns }),
+    guard: createDestinationGuard({ addressResolver, sqs, sns }),
     // SNS subscriptions that SpanMQ did not create.
     foreign: createExternalSubscriptions({ addressResolver, sns }),
     mappings: createEventSourceMappings({

@@ -18,7 +18,6 @@ import type { Observer } from "./telemetry/broker.ts";
 
 export interface ControlHandlerPorts extends ControlPorts {
   readonly redelivery: RedeliveryScheduler;
-  readonly targets: MessageSender;
 }
 
 /** The event that the schedule sends every minute to start periodic maintenance. */

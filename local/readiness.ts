@@ -19,6 +19,7 @@ import { shouldPublishDemand } from "../core/demand/publish.ts";
 import { evaluateRemoteDemand } from "../core/demand/remote.ts";
 import { toDestination } from "../core/destination/destination.ts";
 import { acceptsDemandFor } from "../core/link/advisory-filter.ts";
+import { isStopped } from "../core/link/link.ts";
 import type { StateStore } from "../core/ports/state.ts";
 import { buildDeclaredPresence } from "../core/presence/consumers.ts";
 
@@ -60,8 +61,8 @@ async function listPending(store: StateStore): Promise<string[]> {
 async function listPendingLinks(store: StateStore, config: BrokerConfig): Promise<string[]> {
   const pending: string[] = [];
   for (const { link, removed } of listOutgoingConnectors(config)) {
-    const stored = await linkRows(store).read(link);
-    if (!removed && stored?.value.state !== "started") pending.push(`link ${link}`);
+    const state = (await linkRows(store).read(link))?.value.state;
+    if (!removed && state !== "started" && state !== "stopped") pending.push(`link ${link}`);
   }
   return pending;
 }
@@ -131,9 +132,11 @@ async function isTopicRouted(
   const routedPeers = connectors
     .filter(({ link }) => routedLinks.includes(link))
     .map(({ to }) => to);
+  const links = new Map((await linkRows(store).list()).map(({ id, value }) => [id, value]));
   const hasStaticRoutes = connectors
+    .filter((connector) => !isStopped(links.get(connector.link), connector))
     .filter((connector) => getConnectorFilter(connector).isStatic(toDestination(key)))
-    .every(({ to, removed }) => removed || routedPeers.includes(to));
+    .every(({ to }) => routedPeers.includes(to));
   if (!hasStaticRoutes) return false;
 
   const subscriptions = await subscriptionRows(store, key).list();

@@ -1,3 +1,4 @@
+import { advisoryPrefix, isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
 import { SpanMqError } from "./errors.ts";
 
 /** Bounds the memory and the warnings of a program that generates such names. */
@@ -13,12 +14,14 @@ export function createDestinationChecker(
     const name = destination
       .split(",")
       .map((part) => part.trim())
-      .find(hasUnknownPrefix);
+      .find((part) => hasUnknownPrefix(part) || isUnsentAdvisory(part));
     if (name === undefined || reported.has(name)) return;
     reported.add(name);
-    const text =
-      `${JSON.stringify(name)} is read as a destination's name, including its prefix: ` +
-      "write queue://NAME or topic://NAME. To use an existing AWS resource, add it to jmsBridges";
+    const text = isUnsentAdvisory(name)
+      ? `${JSON.stringify(name)} is an ordinary destination: brokers send only the advisories ` +
+        "Consumer, Queue, Topic, NetworkBridge, Expired and MessageDLQd"
+      : `${JSON.stringify(name)} is read as a destination's name, including its prefix: ` +
+        "write queue://NAME or topic://NAME. To use an existing AWS resource, add it to jmsBridges";
     onProblem(new SpanMqError(text, { code: "SUSPICIOUS_DESTINATION" }));
   };
 }
@@ -29,4 +32,10 @@ function hasUnknownPrefix(text: string): boolean {
     /^(arn:|(queue|topic)(:|\/\/)|[a-z-]+:\/)/i.test(text) &&
     !/^(temp-)?(queue|topic):\/\//i.test(text)
   );
+}
+
+/** Whether the text names one of ActiveMQ's advisory topics that SpanMQ sends nothing to. */
+function isUnsentAdvisory(text: string): boolean {
+  const name = text.replace(/^topic:\/\//i, "");
+  return name.startsWith(advisoryPrefix) && !isAdvisoryTopic({ kind: "topic", name });
 }

@@ -3,12 +3,27 @@ import type { BrokerId, LinkId } from "../ids.ts";
 import type { Removal } from "./removal.ts";
 
 /**
- * The result of sending probes (health checks) to the peer, the broker at the link's other end.
+ * What a link is doing. It sends probes (health checks) to the peer, the broker at its other end.
  * - `waiting for peer`: no probe has been answered within `peerLease` seconds.
- * - `started`: the peer answers probes.
+ * - `starting`: the peer answers, but the link's routes are not in effect yet.
+ * - `started`: the link forwards messages.
+ * - `interrupted`: a send has failed, or the latest probes got no reply.
+ * - `stopped`: the peer answers, but the link is stopped or being removed.
  * - `configuration differs`: messages flow, but the brokers' shared configuration differs.
  */
-export type LinkState = "waiting for peer" | "started" | "configuration differs";
+export type LinkState =
+  | "waiting for peer"
+  | "starting"
+  | "started"
+  | "interrupted"
+  | "stopped"
+  | "configuration differs";
+
+export interface LinkStart {
+  readonly since: number;
+  /** When the link's routes take effect. Absent until they have all been written. */
+  readonly effectiveAt?: number;
+}
 
 /**
  * The stored state of a link: a network connector that forwards from this broker to a peer. Times
@@ -17,6 +32,9 @@ export type LinkState = "waiting for peer" | "started" | "configuration differs"
 export interface LinkRecord {
   readonly link: LinkId;
   readonly state: LinkState;
+  /** While `starting`, `interrupted` or `stopped`: the state that applies afterwards. */
+  readonly handshake?: LinkState;
+  readonly starting?: LinkStart;
   /** When the last probe was sent, or 0 if none was. */
   readonly probedAt: number;
   /** When the last answered probe was sent (not when its reply arrived), or 0 if none was. */

@@ -1,3 +1,4 @@
+import type { AdvisedRecord, AdvisorySubscriber } from "../advisory/advisory.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { DemandRecord, DemandRoot, RemoteDemandRecord } from "../demand/demand.ts";
 import type { Destination, DestinationKey } from "../destination/destination.ts";
@@ -38,6 +39,8 @@ export interface BrokerRecord {
   readonly jsonBridgeTargets?: readonly BrokerId[];
   /** When teardown began. Control then creates nothing, sends no replies and defers events. */
   readonly closing?: number;
+  /** The clients that subscribe to advisories. Absent if there are none. */
+  readonly advisorySubscribers?: readonly AdvisorySubscriber[];
 }
 
 /** A destination whose SQS queue or SNS topic exists on this broker. */
@@ -53,6 +56,22 @@ export interface DestinationRecord {
    * while.
    */
   readonly goneAt?: number;
+  /** Set while `gcInactiveDestinations` watches or removes the destination. */
+  readonly inactivity?: Inactivity;
+}
+
+/** The progress of removing an unused destination. */
+export interface Inactivity {
+  /**
+   * - `idle`: it has no consumers and no messages, and still works.
+   * - `closed`: it has no routing table, and a queue rejects sends.
+   * - `reopened`: it was needed while it was closed, and works again.
+   * - `deleting`, `deleted`: it cannot be used until this record is gone.
+   */
+  readonly phase: "idle" | "closed" | "reopened" | "deleting" | "deleted";
+  readonly since: number;
+  /** While `idle`: how many messages dispatch had ever added to the queue's backlog. */
+  readonly counter?: number;
 }
 
 /** An SNS filter policy that passes at least the messages that the selectors match. */
@@ -173,6 +192,8 @@ export interface DrainRecord {
  */
 export interface StateRecords {
   broker: BrokerRecord;
+  /** Id: destination key, `consumers|<destination key>` or "links". */
+  advised: AdvisedRecord;
   /** Id: connection id. */
   connection: ConnectionRecord;
   /** A local consumer. Scope: destination key or "patterns". Id: `<destination key>|<consumer>`. */

@@ -42,6 +42,10 @@ interface DestinationPolicy {
   readonly deadLetterStrategy: DeadLetterStrategy;
   /** Milliseconds between checks of the backlog for expired messages. 0 disables the checks. */
   readonly expireMessagesPeriod: number;
+  /** Removes an auto-created destination that has no consumers and no messages. */
+  readonly gcInactiveDestinations?: boolean;
+  /** Milliseconds that it must be unused first. Defaults to a minute. */
+  readonly inactiveTimeoutBeforeGC?: number;
 }
 
 export type PolicyValues = Omit<DestinationPolicy, "destination">;

@@ -1,6 +1,7 @@
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
+import { isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
 import { buildArn } from "../../core/destination/location.ts";
 import type { Topology } from "../config/topology.ts";
 import { auditActions } from "../constructs/audit-table.ts";
@@ -130,6 +131,8 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
     { actions: ["lambda:ListEventSourceMappings"], resources: ["*"] },
     { actions: ["sns:SetSubscriptionAttributes", "sns:Unsubscribe"], resources: ["*"] },
     { actions: ["sns:Publish"], resources: [local.topicArn(local.advisoryTopic)] },
+    ...getAdvisoryPermissions(topology),
+    ...getInactivityPermissions(topology),
     { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
     {
       actions: ["lambda:InvokeFunction"],
@@ -180,6 +183,34 @@ export function getDeploymentPermissions({ local, peers }: Topology): readonly P
     {
       actions: ["sns:DeleteTopic"],
       resources: [getTopicArnPattern(local)],
+      conditions: requireDynamicResourceTags("ResourceTag", local),
+    },
+  ];
+}
+
+/** Advisories go to subscribers' queues, or to an advisory topic that the broker declares. */
+function getAdvisoryPermissions({ config, local }: Topology): Permission[] {
+  const topics = config.topics
+    .filter((name) => isAdvisoryTopic({ kind: "topic", name }))
+    .map((name) => local.destinationArn({ kind: "topic", name }));
+  return [
+    { actions: ["sqs:SendMessage"], resources: [getClientQueueArnPattern(local)] },
+    { actions: ["sns:Publish"], resources: topics },
+  ];
+}
+
+/**
+ * Control checks that it created an inactive destination, and blocks sends before deleting it. It
+ * keeps these permissions without `gcInactiveDestinations`, to undo a removal that had begun.
+ */
+function getInactivityPermissions({ local }: Topology): Permission[] {
+  const queues = [getDestinationQueueArnPattern(local)];
+  return [
+    { actions: ["sqs:ListQueueTags"], resources: queues },
+    { actions: ["sns:ListTagsForResource"], resources: [getTopicArnPattern(local)] },
+    {
+      actions: ["sqs:SetQueueAttributes"],
+      resources: queues,
       conditions: requireDynamicResourceTags("ResourceTag", local),
     },
   ];

@@ -3,6 +3,7 @@ import type { ControlEvent } from "../../model/events.ts";
 import type { BrokerRecord } from "../../model/records.ts";
 import { ConflictError } from "../state/conflict.ts";
 import { readBrokerRecord } from "../state/rows.ts";
+import { adviseOfLinks } from "./advisories/report.ts";
 import { applyEvent, type ControlRecord } from "./event-router.ts";
 import { isRestored } from "./maintenance/restore.ts";
 import { type ReconcileResult, reconcileDestination } from "./reconcile/reconciler.ts";
@@ -34,6 +35,16 @@ const periodicEvents: ReadonlySet<ControlEvent["event"]> = new Set([
   "discover", // Lists a topic's SNS subscriptions.
 ]);
 const twoTicksMs = 120_000;
+/** Events that can start or stop a link. */
+const linkEvents: ReadonlySet<ControlEvent["event"]> = new Set([
+  "probe",
+  "hello-answer",
+  "compare",
+  "command",
+  "link-failed",
+  "closing",
+  "deployed",
+]);
 
 /**
  * Processes one SQS batch from the control queue and returns an outcome for each event. Control is
@@ -91,6 +102,9 @@ async function processEvents(
     const verdict = result.ok ? result.value : toFailureVerdict(record, result.error, now);
     outcomes.push({ ref: record.ref, event: record.event.event, ...verdict });
   }
+  // A failure must not fail the events. The next probe reports the links again.
+  if (records.some(({ event }) => linkEvents.has(event.event)))
+    await attempt(adviseOfLinks(ports, broker, now));
   return outcomes;
 }
 

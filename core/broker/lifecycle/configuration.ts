@@ -26,6 +26,7 @@ export async function storeConfiguration(
       version: now,
       keys: [key, ...olderKeys],
       peerKeys: stored?.peerKeys ?? {},
+      ...(stored?.advisorySubscribers && { advisorySubscribers: stored.advisorySubscribers }),
       ...planUpgrade(stored, config),
     };
   });

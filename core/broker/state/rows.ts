@@ -32,6 +32,7 @@ type Previous = { readonly revision: number } | undefined;
 export const brokerRow = defineSingleRow("broker");
 export const demandRootRow = defineSingleRow("root");
 
+export const advisedRows = defineRows("advised");
 export const connectionRows = defineRows("connection");
 export const destinationRows = defineRows("destination");
 export const discoveryRows = defineRows("discovered");

@@ -78,6 +78,12 @@ export const policySchema = z.strictObject(
         "Minimum milliseconds between scans of a backlog for expired " +
           "messages; 0 disables the scans.",
       ),
+    gcInactiveDestinations: booleanSchema()
+      .exactOptional()
+      .describe("Remove auto-created destinations without consumers or messages. Default: false."),
+    inactiveTimeoutBeforeGC: integerSchema(millisecondsRule, 0)
+      .exactOptional()
+      .describe("Milliseconds that a destination must be unused before removal. Default: 60000."),
     deadLetterStrategy: deadLetterSchema
       .exactOptional()
       .describe("Where expired messages go. Default: sharedDeadLetterStrategy."),
@@ -102,9 +108,7 @@ export const policyConcept: ObjectDescription = {
   },
   unsupportedKeys: {
     "activemq-has-it": [
-      "gcInactiveDestinations",
       "gcWithNetworkConsumers",
-      "inactiveTimeoutBeforeGC",
       "queuePrefetch",
       "topicPrefetch",
       "advisoryForConsumed",

@@ -20,6 +20,7 @@ import type {
   OutgoingEvent,
   ProbeSender,
 } from "../../../core/ports/control.ts";
+import type { DestinationGuard } from "../../../core/ports/guard.ts";
 import type { EventSourceMappings } from "../../../core/ports/mappings.ts";
 import type {
   BacklogReader,
@@ -48,6 +49,7 @@ export interface MemoryPorts {
   readonly events: EventSender;
   readonly probes: ProbeSender;
   readonly resources: ResourceManager;
+  readonly guard: DestinationGuard;
   readonly inventory: ResourceInventory;
   readonly subscriptions: Subscriptions;
   readonly foreign: ExternalSubscriptions;
@@ -146,6 +148,24 @@ export function createMemoryPorts(
       },
       remove: async (resource) =>
         deleteResource(getService(resource), getResourceEndpoint(addresses, resource).arn),
+    },
+
+    guard: {
+      inspect: async (destination) => {
+        const resource = { make: "destination", destination } as const;
+        const { arn } = getResourceEndpoint(addresses, resource);
+        if (!getService(resource).exists(arn)) return "missing";
+        if (!made.has(arn)) return "user-owned";
+        return queues.blocked.has(arn) ? "blocked" : "open";
+      },
+      blockSends: async (destination) => {
+        if (destination.kind === "queue")
+          queues.blocked.add(getQueueArn({ to: "queue", destination }));
+      },
+      allowSends: async (destination) => {
+        if (destination.kind === "queue")
+          queues.blocked.delete(getQueueArn({ to: "queue", destination }));
+      },
     },
 
     inventory: {

@@ -40,6 +40,8 @@ export interface MemoryQueues {
   create(arn: string): void;
   delete(arn: string): void;
   exists(arn: string): boolean;
+  /** The queues whose policy denies every send. `send` returns `undefined` for them. */
+  readonly blocked: Set<string>;
   arns(): readonly string[];
   /** Returns the message id. For a FIFO duplicate, it returns the original's id. */
   send(arn: string, wire: WireMessage, options?: SendOptions): string | undefined;
@@ -59,6 +61,7 @@ export interface MemoryQueues {
 export function createMemoryQueues(now: () => number, newId: () => string): MemoryQueues {
   const queues = new Map<string, StoredMessage[]>();
   const deduplicate = createDeduplicator(now);
+  const blocked = new Set<string>();
   let receipts = 0;
   /** Drops the messages that are past retention and returns the rest. */
   const getMessages = (arn: string): StoredMessage[] | undefined => {
@@ -90,13 +93,17 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
 
   return {
     create: (arn) => void (queues.has(arn) || queues.set(arn, [])),
-    delete: (arn) => void queues.delete(arn),
+    delete: (arn) => {
+      queues.delete(arn);
+      blocked.delete(arn);
+    },
+    blocked,
     exists: (arn) => queues.has(arn),
     arns: () => [...queues.keys()],
 
     send: (arn, wire, { delaySeconds = 0, ...options } = {}) => {
       validateSend(arn, options.order, delaySeconds);
-      if (!queues.has(arn)) return undefined;
+      if (!queues.has(arn) || blocked.has(arn)) return undefined;
       const id = newId();
       const originalId = options.order ? deduplicate(arn, options.order, id) : id;
       if (originalId !== id) return originalId;

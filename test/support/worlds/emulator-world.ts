@@ -11,6 +11,7 @@ import {
   ReceiveMessageCommand,
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll } from "vitest";
+import { createDestinationGuard } from "../../../aws/destinations/guard.ts";
 import { createResourceInventory } from "../../../aws/destinations/inventory.ts";
 import { createResourceManager } from "../../../aws/destinations/resources.ts";
 import { createMessageSender } from "../../../aws/destinations/sender.ts";
@@ -110,6 +111,7 @@ function openEmulatorWorld(emulators: RunningEmulators, network: string): World 
       events: createEventSender(dependencies),
       probes: createProbeSender(addressResolver, dependencies.peerSqs),
       resources: createResourceManager({ ...dependencies, network }),
+      guard: createDestinationGuard(dependencies),
       inventory: createResourceInventory({ ...dependencies, own: addresses.own, network }),
       subscriptions: createSnsSubscriptions(dependencies),
       foreign: createExternalSubscriptions(dependencies),

@@ -1,6 +1,7 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { getDemandBucket, shouldPublishDemand } from "../../../demand/publish.ts";
 import { ignoresVirtualDemand } from "../../../demand/virtual.ts";
+import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import {
   type DestinationKey,
   toDestination,
@@ -60,13 +61,39 @@ export async function findReadinessBlockers(
     return [{ destination: "", for: "control to process this connection" }];
   const presences = buildClientPresence(stored.value, stored.value.leaseUntil);
   const blockers = await Promise.all(
-    presences.map(async (presence) => [
-      ...(await findLocalBlockers(stateStore, presence, now)),
-      ...(await findRemoteBlockers(stateStore, hash, broker.value, presence.destination)),
-      ...(await findVirtualBlockers(stateStore, hash, broker.value, presence.destination, now)),
-    ]),
+    presences.map((presence) =>
+      findConsumerBlockers(stateStore, hash, broker.value, presence, now),
+    ),
   );
   return blockers.flat();
+}
+
+async function findConsumerBlockers(
+  stateStore: StateStore,
+  hash: Hash,
+  broker: BrokerRecord,
+  presence: PresenceRecord,
+  now: number,
+): Promise<ReadinessBlocker[]> {
+  const { destination: key, ownQueue } = presence;
+  const destination = toDestination(key);
+  if (isAdvisoryTopic(destination)) {
+    if (!broker.slice.advisorySupport)
+      return [{ destination: key, for: 'advisories: set "advisorySupport" to true' }];
+    const subscriber = broker.advisorySubscribers?.find(
+      (entry) => entry.destination === key && entry.queue === ownQueue,
+    );
+    if (subscriber?.effectiveAt === undefined || subscriber.effectiveAt > now)
+      return [{ destination: key, for: "the broker to start sending advisories" }];
+    // Only declared advisory topics have SNS subscriptions, and a wildcard publishes no demand.
+    if (isPattern(destination)) return findLocalBlockers(stateStore, presence, now);
+    if (!broker.slice.topics.includes(destination.name)) return [];
+  }
+  return [
+    ...(await findLocalBlockers(stateStore, presence, now)),
+    ...(await findRemoteBlockers(stateStore, hash, broker, key)),
+    ...(await findVirtualBlockers(stateStore, hash, broker, key, now)),
+  ];
 }
 
 async function findLocalBlockers(

@@ -13,6 +13,7 @@ import {
 } from "../shared/snapshot.ts";
 import { getSubscriptionId } from "../subscriptions/diff.ts";
 import { readVirtualEffectiveTime } from "../virtual/effective-time.ts";
+import { isUpstreamPending } from "./upstream.ts";
 
 export interface DemandAckPorts {
   readonly identity: BrokerIdentity;
@@ -22,6 +23,7 @@ export interface DemandAckPorts {
 
 /** The retry delay after a failed send, or while another account has to confirm a subscription. */
 const ackRetryMs = 15_000;
+const upstreamRetryMs = 2_000;
 
 /**
  * Tells each peer which version of its demand (the consumers that it reports) is in effect on this
@@ -52,6 +54,8 @@ export async function acknowledgeDemand(
       }
       const effectiveAt = Math.max(0, ...times);
       if (effectiveAt > now) retryTimes.push(effectiveAt);
+      else if (await isUpstreamPending(ports.stateStore, ports.identity.hash, snapshot, link, now))
+        retryTimes.push(now + upstreamRetryMs);
       else if (!(await sendAck(ports, snapshot.key, link, shouldRecord)))
         retryTimes.push(now + ackRetryMs);
     }),

@@ -13,6 +13,7 @@ import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { Stored } from "../../../ports/state.ts";
 import { linkRows, remoteDemandRows, syncedRootRows } from "../../state/rows.ts";
+import { withStartCheck } from "../links/startup.ts";
 import { getRemoteDemandScope } from "../shared/snapshot.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
 import { listRemoteDemand, registerBucket, storeRemoteDemand } from "./store.ts";
@@ -74,6 +75,16 @@ export async function syncPeerDemand(
   const linkRow = await linkRows(ports.stateStore).read(link);
   if (isPeerUnavailable(linkRow?.value, config.peerLease, now))
     return { destinations: [], dropped: "the link waits for its peer" };
+  const effects = await syncChangedBuckets(ports, connector);
+  const start = linkRow?.value.starting;
+  return start ? withStartCheck(ports, connector, start, effects, now) : effects;
+}
+
+async function syncChangedBuckets(
+  ports: ControlPorts,
+  connector: NetworkConnector,
+): Promise<EventEffects> {
+  const { link } = connector;
   const response = await readFromPeer(ports.peers.root(connector.to));
   if ("dropped" in response) return { destinations: [], dropped: response.dropped };
   const root = response.value;

@@ -9,6 +9,7 @@ import {
   withBreaker,
 } from "../../../link/breaker.ts";
 import { createLinkRecord, type LinkRecord, mustHoldParkedMessages } from "../../../link/link.ts";
+import { withReportedState } from "../../../link/reported-state.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { StateStore } from "../../../ports/state.ts";
@@ -38,11 +39,17 @@ export async function handleLinkFailure(
   { link, at }: Extract<ControlEvent, { event: "link-failed" }>,
 ): Promise<EventEffects> {
   const { stateStore } = ports;
-  if (!findOutgoingConnector(config, link)) return { destinations: [] };
+  const connector = findOutgoingConnector(config, link);
+  if (!connector) return { destinations: [] };
   const stored = await linkRows(stateStore).read(link);
   // Undefined if the breaker is already open, or if the failure report is outdated.
   const opened = openBreaker(stored?.value ?? createLinkRecord(link), at);
-  if (opened) await linkRows(stateStore).write(link, opened, stored);
+  if (opened)
+    await linkRows(stateStore).write(
+      link,
+      withReportedState(stored?.value, opened, connector, at),
+      stored,
+    );
   const openedAt = opened?.openedAt ?? stored?.value.openedAt;
   if (openedAt === undefined) return { destinations: [], dropped: "a probe has succeeded since" };
   await publishBreakerState(stateStore, link, true);

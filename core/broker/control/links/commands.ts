@@ -4,6 +4,7 @@ import {
   listOutgoingConnectors,
 } from "../../../config/outgoing-connectors.ts";
 import { createLinkRecord } from "../../../link/link.ts";
+import { withReportedState } from "../../../link/reported-state.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { linkRows } from "../../state/rows.ts";
@@ -23,7 +24,7 @@ const maxClockSkewMs = 3_600_000;
  * SNS can finish its retries.
  */
 export async function applyLinkCommand(
-  { stateStore }: ControlPorts,
+  { stateStore, events }: ControlPorts,
   { slice: config }: BrokerRecord,
   { link, run, counter }: Extract<ControlEvent, { event: "command" }>,
   now: number,
@@ -48,10 +49,14 @@ export async function applyLinkCommand(
   if (stored?.value.commanded && counter < stored.value.commanded.counter)
     return { destinations: [], dropped: "a later command was given" };
   const commanded = { ...(stored?.value ?? createLinkRecord(link)), commanded: { run, counter } };
-  const record = await recordFirstRun(stateStore, commanded, connector, now);
+  const updated = await recordFirstRun(stateStore, commanded, connector, now);
+  const record = withReportedState(stored?.value, updated, connector, now);
   await linkRows(stateStore).write(link, record, stored);
   // The link affects the destinations that its peer has consumers for, and those that it always
   // forwards (static includes).
   const demanded = await resetPeerSync(stateStore, link);
+  // The demand sync marks the link as started once its routes are in effect.
+  if (record.starting)
+    await events.send([{ to: config.broker, event: { event: "compare", link } }]);
   return { destinations: [...listStaticDestinations(connector), ...demanded] };
 }

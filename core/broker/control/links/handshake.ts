@@ -13,6 +13,7 @@ import {
   shouldProbeEarly,
 } from "../../../link/handshake.ts";
 import { createLinkRecord } from "../../../link/link.ts";
+import { withReportedState } from "../../../link/reported-state.ts";
 import { isPeerCountingMessages } from "../../../link/shutdown.ts";
 import type { Hello } from "../../../message/hello.ts";
 import type { ControlEvent } from "../../../model/events.ts";
@@ -54,7 +55,8 @@ export async function probeLink(
   if (breakerOpenedAt !== undefined && breakerOpenedAt !== stored?.value.openedAt)
     return { destinations: [] };
   const { record: probed, fellSilent } = decideProbe(stored?.value, link, config.peerLease, now);
-  const record = await checkLinkRemoval(ports, connector, probed, now);
+  const checked = await checkLinkRemoval(ports, connector, probed, now);
+  const record = withReportedState(stored?.value, checked, connector, now);
   await ports.probes.send({
     link,
     from: config.broker,
@@ -180,6 +182,7 @@ export async function handleProbeReply(
   if (cameUp) await resetPeerSync(ports.stateStore, event.link);
   let updated = await recordFirstRun(ports.stateStore, record, connector, now);
   if (isLatestReply) updated = await handleProbeSuccess(ports, broker, updated, connector, now);
+  updated = withReportedState(cameUp ? undefined : stored?.value, updated, connector, now);
   await linkRows(ports.stateStore).write(event.link, updated, stored);
   if (!cameUp) return { destinations: [] };
   // The `compare` event runs the demand sync.

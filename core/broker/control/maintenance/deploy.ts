@@ -125,7 +125,7 @@ async function syncDeclaredDestinations(
  * Lists every destination that exists, or has a view (routing table), a local consumer or demand
  * (consumers reported to peers).
  */
-async function listKnownDestinations(stateStore: StateStore): Promise<DestinationKey[]> {
+export async function listKnownDestinations(stateStore: StateStore): Promise<DestinationKey[]> {
   const [existing, views, connections, root] = await Promise.all([
     destinationRows(stateStore).list(),
     viewRows(stateStore).list(),

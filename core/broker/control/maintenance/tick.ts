@@ -18,6 +18,7 @@ import {
 } from "../../state/rows.ts";
 import { listDurableQueues } from "../clients/durables.ts";
 import { discoverLambdaConsumers, type LambdaDiscoveryPorts } from "../clients/lambda-consumers.ts";
+import { listInactivityChecks } from "../reconcile/inactive.ts";
 import { acquireLease } from "../shared/lease.ts";
 import { listDueDiscoveries } from "../subscriptions/discovery.ts";
 import { listDueBacklogChecks } from "./backlog-schedule.ts";
@@ -77,6 +78,7 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
     ...events.map((event) => ({ to: identity.self, event })),
     ...expiries,
     ...checks,
+    ...(await listInactivityChecks(stateStore, broker.slice, storedViews)),
   ];
   await ports.events.send(outgoing);
   // This comes last, so that a slow listing delays no other work.

@@ -1,8 +1,11 @@
 import type { DemandRecord } from "../../../demand/demand.ts";
+import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
 import { destinationRows, subscriptionRows } from "../../state/rows.ts";
+import { adviseOfDestination } from "../advisories/report.ts";
+import { syncAdvisorySubscribers } from "../advisories/subscribers.ts";
 import { publishDemand } from "../demand/publish.ts";
 import { requestDrainIfNeeded } from "../drain/scheduler.ts";
 import { type DestinationSnapshot, readSnapshot } from "../shared/snapshot.ts";
@@ -11,7 +14,8 @@ import { type ViewContent, writeView } from "../shared/views.ts";
 import { applySubscriptionEffects, type SubscribeFailure } from "../subscriptions/apply.ts";
 import { getNextReconcileTime } from "../subscriptions/diff.ts";
 import { readVirtualState } from "../virtual/state.ts";
-import { computeDesiredState, type DesiredState } from "./desired.ts";
+import { absentState, computeDesiredState, type DesiredState } from "./desired.ts";
+import { collectIfInactive } from "./inactive.ts";
 import { deleteExpiredTombstone, getRecreateTime, recordRemovalProgress } from "./removal.ts";
 import { drainFormerOwners } from "./takeover.ts";
 
@@ -55,7 +59,12 @@ export async function reconcileUnderLease(
   if (record?.goneAt !== undefined && (await deleteExpiredTombstone(stateStore, key, now)))
     return reconcileUnderLease(ports, broker, key, createRequested, now);
   const virtual = await readVirtualState(stateStore, broker.slice, destination, now);
-  const desired = computeDesiredState(snapshot, createRequested, now, virtual);
+  const planned = computeDesiredState(snapshot, createRequested, now, virtual);
+  const isNeeded = createRequested || virtual?.isNeeded === true;
+  const collection = await collectIfInactive(ports, snapshot, planned, isNeeded, now);
+  if (collection.status === "removed")
+    return reconcileUnderLease(ports, broker, key, createRequested, now);
+  const desired = collection.status === "closed" ? absentState : planned;
 
   if (desired.shouldCreate) await createDestination(ports, snapshot, now);
   const errors = await applyRouting(ports, snapshot, desired, now);
@@ -66,12 +75,30 @@ export async function reconcileUnderLease(
   const subscriptions = await subscriptionRows(stateStore, key).list();
   if (destination.kind === "topic" && record?.removal)
     await recordRemovalProgress(stateStore, key, subscriptions.length);
+  const retryAdvisoriesAt = await applyAdvisories(ports, broker, snapshot, desired, now);
   const nextReconcileAt = earliest([
     getNextReconcileTime(subscriptions, now),
     getRecreateTime(record),
     desired.recheckAt,
+    collection.recheckAt,
+    retryAdvisoriesAt,
   ]);
   return { snapshot, unannounced, nextReconcileAt, unfiltered: desired.unfiltered, errors };
+}
+
+/** Returns when to try again, if an advisory could not be sent. */
+async function applyAdvisories(
+  ports: ControlPorts,
+  broker: BrokerRecord,
+  snapshot: DestinationSnapshot,
+  desired: DesiredState,
+  now: number,
+): Promise<number | undefined> {
+  const current = { ...broker, advisorySubscribers: snapshot.advisorySubscribers ?? [] };
+  if (!isAdvisoryTopic(snapshot.destination))
+    return adviseOfDestination(ports, current, snapshot, desired, now);
+  await syncAdvisorySubscribers(ports, current, snapshot, now);
+  return undefined;
 }
 
 async function createDestination(

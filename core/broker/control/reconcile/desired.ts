@@ -4,6 +4,7 @@ import type { DemandGroup } from "../../../demand/demand.ts";
 import { computeLinkDemand, type LinkSource } from "../../../demand/link-demand.ts";
 import { computeLocalDemand, shouldPublishDemand } from "../../../demand/publish.ts";
 import { computeVirtualDemand } from "../../../demand/virtual.ts";
+import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import { isPattern } from "../../../destination/filter.ts";
 import type { LinkId } from "../../../ids.ts";
 import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
@@ -46,6 +47,9 @@ type DemandByLink = ReadonlyMap<LinkId, readonly DemandGroup[]>;
 
 const noRouting: Routing = { ownQueues: [], subscribers: [], view: undefined, unfiltered: 0 };
 
+/** The state of a destination that nothing is routed to. */
+export const absentState: DesiredState = { shouldCreate: false, publish: [], ...noRouting };
+
 /**
  * Computes a destination's desired state from its local consumers and its peers' demand.
  * `createRequested` means that a sender needs the destination to exist.
@@ -57,6 +61,8 @@ export function computeDesiredState(
   virtual?: VirtualState,
 ): DesiredState {
   const { destination, slice: config, record } = snapshot;
+  // Advisories go straight to their subscribers' queues, and need no SNS topic or demand.
+  if (isAdvisoryTopic(destination) && !record && !createRequested) return absentState;
   const consumers = [...snapshot.exactPresence, ...snapshot.patternPresence];
   const live = consumers.filter((presence) => isLive(presence, now));
   const demand = computeLinkDemand(config.broker, destination, listLinkSources(snapshot, "all"));

@@ -14,6 +14,7 @@ import {
   isStopped,
   type LinkRecord,
 } from "../../../link/link.ts";
+import { getHandshakeState } from "../../../link/reported-state.ts";
 import type { Hash } from "../../../message/message.ts";
 import type {
   BrokerRecord,
@@ -68,6 +69,8 @@ export interface DestinationSnapshot {
   readonly key: DestinationKey;
   /** The broker's configuration. */
   readonly slice: BrokerConfig;
+  /** Read with this snapshot, so it can be newer than the batch's broker record. */
+  readonly advisorySubscribers?: BrokerRecord["advisorySubscribers"];
   /** Whether the subscriptions of this topic may have SNS filter policies. */
   readonly isFilterable: boolean;
   /** Local consumers of this exact key. */
@@ -137,6 +140,7 @@ export async function readSnapshot(
     destination,
     key,
     slice: config,
+    advisorySubscribers: currentBroker?.advisorySubscribers,
     isFilterable: allowsFilterPolicies(broker, destination),
     exactPresence: [...declared, ...external, ...clients],
     patternPresence: selectMatchingPatterns(patternRows, key),
@@ -175,7 +179,7 @@ function getLinkStatus(
     peerUnavailable: isPeerUnavailable(record, peerLease, now),
     stopped: isStopped(record, connector),
     closed: hasPeerShutDown(record),
-    started: record?.state === "started",
+    started: record !== undefined && getHandshakeState(record) === "started",
     answeredAt: record?.answeredAt,
     ranSince: record?.ranSince,
   };

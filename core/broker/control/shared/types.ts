@@ -1,8 +1,10 @@
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { DrainInvoker, EventSender, ProbeSender } from "../../../ports/control.ts";
+import type { DestinationGuard } from "../../../ports/guard.ts";
 import type { EventSourceMappings } from "../../../ports/mappings.ts";
 import type { QueueDepths } from "../../../ports/queues.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
+import type { MessageSender } from "../../../ports/send.ts";
 import type {
   Counters,
   PeerDemandReader,
@@ -22,6 +24,8 @@ export interface ControlPorts {
   readonly events: EventSender;
   readonly probes: ProbeSender;
   readonly resources: ResourceManager;
+  readonly guard: DestinationGuard;
+  readonly targets: MessageSender;
   readonly subscriptions: Subscriptions;
   /** Lists SNS subscriptions that SpanMQ did not create. */
   readonly foreign: ExternalSubscriptions;

@@ -20,6 +20,7 @@ import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes, splitByDestination } from "../plan/planner.ts";
 import { acquireRateSlots } from "../plan/rates.ts";
 import { expandMessage } from "../plan/virtual.ts";
+import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
 import { deliverMessages } from "../send/deliver.ts";
 import { getParkedFifoOrdering } from "../send/ordering.ts";
@@ -171,6 +172,7 @@ async function rerouteBacklog(
     now,
   );
   const results = new Map(leaving.map((entry, index) => [getClaimKey(entry), delivered[index]]));
+  await adviseOfMessages(ports, broker, planned, delivered, now);
   await requestMissingTargets(ports, planned);
   return records.map((record) => {
     const parts = planned
@@ -201,8 +203,8 @@ async function requestMissingTargets(
   { events, identity }: IntakePorts,
   planned: readonly PlannedMessage[],
 ): Promise<void> {
-  for (const { isCopy, plan, message } of planned) {
-    if (!isCopy || plan.reason !== "unknown-destination") continue;
+  for (const { plan, message } of planned) {
+    if (plan.reason !== "unknown-destination") continue;
     const destination = toDestinationKey(message.destination);
     await events.send([{ to: identity.self, event: { event: "create", destination } }]);
   }

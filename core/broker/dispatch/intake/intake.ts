@@ -14,6 +14,7 @@ import { getPlanLink } from "../../../routing/plan.ts";
 import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage, withoutCopies } from "../plan/virtual.ts";
+import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
 import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import { requiresSend } from "../send/requests.ts";
@@ -94,6 +95,7 @@ async function dispatchWave(
   const unsent = planned.filter((entry) => !requiresSend(entry));
   const results = await deliverWave(ports, wave, planned.filter(requiresSend), now);
   const nonMessageResults = await handleNonMessages(ports, wave);
+  await adviseOfMessages(ports, wave.broker, planned, results, now);
   await notifyControl(ports, wave.arrivals, unsent, results);
   return toRecordOutcomes(wave, [...results, ...unsent], nonMessageResults);
 }

@@ -1,0 +1,237 @@
+import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { maxHandlerTimeoutMs } from "../../../config/timing.ts";
+import type { DestinationRecord, Inactivity } from "../../../model/records.ts";
+import { isDeadLetterDestination, resolvePolicy } from "../../../policy/policy.ts";
+import type { OutgoingEvent } from "../../../ports/control.ts";
+import type { StateStore, Stored } from "../../../ports/state.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { canAutoCreate } from "../../auto-create.ts";
+import { getBacklogCounterName } from "../../backlog/queues.ts";
+import { ConflictError } from "../../state/conflict.ts";
+import { destinationRows, discoveryRows } from "../../state/rows.ts";
+import { deleteDrainRecord } from "../drain/scheduler.ts";
+import type { DestinationSnapshot } from "../shared/snapshot.ts";
+import type { ControlPorts } from "../shared/types.ts";
+import type { DesiredState } from "./desired.ts";
+
+const minuteMs = 60_000;
+/**
+ * How long a destination stays closed before it is deleted. That covers the invocation that blocks
+ * sends, a minute for SQS to apply the block, and two for its message counts to catch up.
+ */
+const closedPeriodMs = maxHandlerTimeoutMs + 3 * minuteMs;
+/** SQS takes this long to delete a queue, and loses any message that it accepts meanwhile. */
+const queueDeletionMs = minuteMs;
+
+interface Collection {
+  /** `closed`: nothing may be routed to the destination. `removed`: its record is deleted. */
+  readonly status: "open" | "closed" | "removed";
+  readonly recheckAt?: number;
+}
+
+interface Context {
+  readonly ports: ControlPorts;
+  readonly snapshot: DestinationSnapshot;
+  readonly now: number;
+  /** Stores the phase. Throws `ConflictError` if another invocation has changed the record. */
+  save(inactivity: Inactivity | undefined): Promise<void>;
+  deleteRecord(): Promise<unknown>;
+}
+
+/**
+ * Takes the next step in removing an unused destination under `gcInactiveDestinations`. SQS cannot
+ * delete a queue on condition that it is empty, so sends are blocked first, and the messages are
+ * counted once no send can succeed. `Inactivity` describes the phases.
+ *
+ * Crash window: each phase is stored before its AWS call, and the next run repeats the call.
+ *
+ * @param isNeeded A sender or a virtual destination needs the destination.
+ */
+export async function collectIfInactive(
+  ports: ControlPorts,
+  snapshot: DestinationSnapshot,
+  desired: DesiredState,
+  isNeeded: boolean,
+  now: number,
+): Promise<Collection> {
+  const { record, slice: config } = snapshot;
+  if (!record) return { status: "open" };
+  const { inactivity } = record;
+  const isUnused = isCollectable(config, record) && !isNeeded && !hasConsumers(snapshot, desired);
+  if (!inactivity && !isUnused) return { status: "open" };
+
+  const context = await openContext(ports, snapshot, now);
+  if (!inactivity || inactivity.phase === "idle") return watchIdle(context, inactivity, isUnused);
+  const { phase, since } = inactivity;
+  if (phase === "reopened") return keepOpen(context, since);
+  if (phase === "deleted") return forgetAt(context, since + queueDeletionMs);
+  // The invocation that began the deletion may still be running.
+  if (phase === "deleting" && now < since + maxHandlerTimeoutMs)
+    return { status: "closed", recheckAt: since + maxHandlerTimeoutMs };
+  return watchClosed(context, since, isUnused);
+}
+
+/** Builds the tick's events for destinations that may be unused, spread over the next minute. */
+export async function listInactivityChecks(
+  stateStore: StateStore,
+  config: BrokerConfig,
+  views: readonly Stored<DestinationView>[],
+): Promise<OutgoingEvent[]> {
+  if (!config.destinationPolicies?.some((policy) => policy.gcInactiveDestinations)) return [];
+  const routed = new Set(views.filter(({ value }) => hasRoutes(value)).map(({ id }) => id));
+  return (await destinationRows(stateStore).list())
+    .filter(({ id, value }) => !routed.has(id) && isCollectable(config, value))
+    .map(({ id }, index) => ({
+      to: config.broker,
+      event: { event: "judge", destination: id },
+      delaySeconds: index % 60,
+    }));
+}
+
+/** A dead-letter queue stays, because an SQS redrive policy cannot create it again. */
+function isCollectable(config: BrokerConfig, { owner, destination }: DestinationRecord): boolean {
+  const { destinationPolicies: policies = [], queues, topics } = config;
+  return (
+    owner === "auto" &&
+    resolvePolicy(policies, destination).gcInactiveDestinations === true &&
+    !(destination.kind === "queue" ? queues : topics).includes(destination.name) &&
+    !isDeadLetterDestination(policies, destination) &&
+    canAutoCreate(config, destination)
+  );
+}
+
+/** A consumer whose lease has expired counts until it is cleaned up, because it may resume. */
+function hasConsumers(
+  { exactPresence, patternPresence, subscriptions }: DestinationSnapshot,
+  { view }: DesiredState,
+): boolean {
+  if (view && hasRoutes(view)) return true;
+  return exactPresence.length + patternPresence.length + subscriptions.length > 0;
+}
+
+function hasRoutes(view: NonNullable<DesiredState["view"]>): boolean {
+  return view.candidates.length > 0 || view.localSubscribers || view.virtual !== undefined;
+}
+
+async function openContext(
+  ports: ControlPorts,
+  snapshot: DestinationSnapshot,
+  now: number,
+): Promise<Context> {
+  const { key } = snapshot;
+  const rows = destinationRows(ports.stateStore);
+  const stored = await rows.read(key);
+  if (!stored || JSON.stringify(stored.value) !== JSON.stringify(snapshot.record))
+    throw new ConflictError(`destination ${key}`);
+  const { inactivity: _, ...record } = stored.value;
+  let { revision } = stored;
+  return {
+    ports,
+    snapshot,
+    now,
+    save: async (inactivity) => {
+      revision = await rows.write(key, inactivity ? { ...record, inactivity } : record, {
+        revision,
+      });
+    },
+    deleteRecord: () => rows.delete(key, { revision }),
+  };
+}
+
+async function watchIdle(
+  context: Context,
+  idle: Inactivity | undefined,
+  isUnused: boolean,
+): Promise<Collection> {
+  const { ports, snapshot, now } = context;
+  const { destination, slice: config } = snapshot;
+  if (!isUnused || (await holdsMessages(context))) {
+    if (idle) await context.save(undefined);
+    return { status: "open" };
+  }
+  // The counter reveals messages that an undeclared consumer took between two checks.
+  const counter =
+    destination.kind === "queue"
+      ? await ports.counters.add(getBacklogCounterName({ to: "queue", destination }), 0)
+      : 0;
+  if (idle?.counter !== counter) {
+    await context.save({ phase: "idle", since: now, counter });
+    return { status: "open" };
+  }
+  const policy = resolvePolicy(config.destinationPolicies ?? [], destination);
+  // The minimum outlasts any invocation that is still unblocking sends.
+  const timeoutMs = Math.max(policy.inactiveTimeoutBeforeGC ?? minuteMs, maxHandlerTimeoutMs);
+  if (now < idle.since + timeoutMs) return { status: "open" };
+  if ((await ports.guard.inspect(destination)) === "user-owned") return { status: "open" };
+  return close(context);
+}
+
+async function close({ ports, snapshot, now, save }: Context): Promise<Collection> {
+  await save({ phase: "closed", since: now });
+  await ports.guard.blockSends(snapshot.destination);
+  return { status: "closed", recheckAt: now + closedPeriodMs };
+}
+
+async function watchClosed(
+  context: Context,
+  since: number,
+  isUnused: boolean,
+): Promise<Collection> {
+  const { ports, snapshot, now } = context;
+  const { destination } = snapshot;
+  const resource = await ports.guard.inspect(destination);
+  if (resource === "missing") return recordDeletion(context);
+  const mustStay =
+    !isUnused ||
+    resource === "user-owned" ||
+    (await holdsMessages(context)) ||
+    (destination.kind === "topic" && (await ports.foreign.list(destination)).length > 0);
+  if (mustStay) {
+    await context.save({ phase: "reopened", since: now });
+    return keepOpen(context, now);
+  }
+  if (destination.kind === "queue" && resource !== "blocked") return close(context);
+  if (now < since + closedPeriodMs) return { status: "closed", recheckAt: since + closedPeriodMs };
+
+  await context.save({ phase: "deleting", since: now });
+  await ports.resources.remove({ make: "destination", destination });
+  return recordDeletion(context);
+}
+
+/** Unblocks sends, and does so again once a slow invocation's block must have become visible. */
+async function keepOpen(
+  { ports, snapshot, now, save }: Context,
+  since: number,
+): Promise<Collection> {
+  await ports.guard.allowSends(snapshot.destination);
+  const recheckAt = since + maxHandlerTimeoutMs + minuteMs;
+  if (now < recheckAt) return { status: "open", recheckAt };
+  await save(undefined);
+  return { status: "open" };
+}
+
+async function recordDeletion(context: Context): Promise<Collection> {
+  const { ports, snapshot, now } = context;
+  if (snapshot.destination.kind === "topic") return forgetAt(context, now);
+  const since = Math.max(now, ports.clock());
+  await context.save({ phase: "deleted", since });
+  return forgetAt(context, since + queueDeletionMs);
+}
+
+async function forgetAt(
+  { ports: { stateStore }, snapshot: { key, destination }, now, deleteRecord }: Context,
+  time: number,
+): Promise<Collection> {
+  if (now < time) return { status: "closed", recheckAt: time };
+  await deleteDrainRecord(stateStore, { to: "queue", destination });
+  const discovered = await discoveryRows(stateStore).read(key);
+  if (discovered) await discoveryRows(stateStore).delete(key, discovered);
+  await deleteRecord();
+  return { status: "removed" };
+}
+
+/** Counts visible, in-flight and delayed messages. A topic stores none. */
+async function holdsMessages({ ports, snapshot: { destination } }: Context): Promise<boolean> {
+  if (destination.kind !== "queue") return false;
+  return (await ports.depths.read({ to: "queue", destination })).all > 0;
+}

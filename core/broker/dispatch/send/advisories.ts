@@ -1,0 +1,57 @@
+import { type Advisory, listRecipients } from "../../../advisory/advisory.ts";
+import {
+  getDeadLetterAdvisoryName,
+  getExpiryAdvisoryName,
+  isAdvisoryTopic,
+} from "../../../destination/advisory-topic.ts";
+import { toDestinationKey } from "../../../destination/destination.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { type AdvisoryPorts, sendAdvisories } from "../../send-advisories.ts";
+import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
+
+/**
+ * Tells advisory subscribers about the messages of a batch that expired or were dead-lettered.
+ *
+ * Crash window: the messages are already settled, so a crash or a failed send loses the advisory.
+ */
+export async function adviseOfMessages(
+  ports: AdvisoryPorts,
+  broker: BrokerRecord,
+  planned: readonly PlannedMessage[],
+  results: readonly MessageDeliveryResult[],
+  now: number,
+): Promise<void> {
+  const dropped = planned.filter(({ plan }) => plan.plan === "drop");
+  const sent = results.filter(({ outcome }) => outcome === "delivered");
+  const deliveries = [...dropped, ...sent.map(({ delivery }) => delivery)]
+    .flatMap(listAdvisories)
+    .flatMap((advisory) =>
+      listRecipients(broker, advisory.topic).map((recipient) => ({ advisory, recipient })),
+    );
+  await sendAdvisories(ports, broker, deliveries, now);
+}
+
+function listAdvisories({ plan, message }: PlannedMessage): Advisory[] {
+  const topics: string[] = [];
+  if (plan.reason === "expired") topics.push(getExpiryAdvisoryName(message.destination));
+  if (plan.plan === "dead-letter") topics.push(getDeadLetterAdvisoryName(message.destination));
+  if (topics.length === 0 || isAdvisoryTopic(message.destination)) return [];
+
+  const destination = toDestinationKey(message.destination);
+  const deadLetterDestination = plan.plan === "dead-letter" ? plan.to : undefined;
+  const body = {
+    type: "Message",
+    messageId: message.id,
+    destination,
+    timestamp: message.timestamp,
+    expiration: message.expiration,
+    reason: plan.reason,
+    deadLetterDestination: deadLetterDestination && toDestinationKey(deadLetterDestination),
+  };
+  // The misspelt names are ActiveMQ's.
+  const properties = {
+    orignalMessageId: { type: "string", value: message.id },
+    orignalDestination: { type: "string", value: destination },
+  } as const;
+  return topics.map((topic) => ({ topic, body, properties }));
+}

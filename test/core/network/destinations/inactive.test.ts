@@ -1,0 +1,164 @@
+import { describe, expect, test, vi } from "vitest";
+import type { NetworkInput } from "../../../../core/config/define-network.ts";
+import { toDestination } from "../../../../core/destination/destination.ts";
+import { takeAdvisories } from "../../../support/simulator/advisories.ts";
+import { simulate } from "../../../support/simulator/network.ts";
+import { consume } from "../../../support/simulator/shortcuts.ts";
+
+const minuteMs = 60_000;
+const wire = { body: "m", attributes: {} };
+
+function pair(policy: object = {}, broker: object = {}): NetworkInput {
+  const destinationPolicies = ["queue://>", "topic://>"].map((destination) => ({
+    destination,
+    gcInactiveDestinations: true,
+    ...policy,
+  }));
+  const networkConnectors = [{ name: "ab", to: "b" }];
+  return {
+    network: "test",
+    brokers: {
+      a: { region: "us-east-1", destinationPolicies, networkConnectors, ...broker },
+      b: { region: "eu-west-1" },
+    },
+  };
+}
+
+/** Starts a network in which the destination's only consumer has just closed. */
+async function abandon(key = "queue://q", input = pair()) {
+  const net = await simulate(input, { startupMs: 1_000 });
+  const { where, stateStore } = net.broker("a");
+  const destination = toDestination(key);
+  const isTopic = destination.kind === "topic";
+  const { arn } = isTopic
+    ? where.topicOf(destination)
+    : where.queueOf({ to: "queue", destination });
+  await (await consume(net, "a", key)).close();
+  const readPhase = async () =>
+    (await stateStore.read("destination", "", key))?.value.inactivity?.phase;
+  return {
+    net,
+    arn,
+    exists: () => (isTopic ? net.cloud.topics : net.cloud.queues).exists(arn),
+    runUntil: async (phase: string) => {
+      for (let step = 0; step < 100 && (await readPhase()) !== phase; step++) await net.run(10_000);
+      expect(await readPhase()).toBe(phase);
+    },
+  };
+}
+type Scene = Awaited<ReturnType<typeof abandon>>;
+
+describe("gcInactiveDestinations", () => {
+  test.for(["queue://q", "topic://t"])("removes %s after its timeout", async (key) => {
+    const { net, exists } = await abandon(key, pair({ inactiveTimeoutBeforeGC: 20 * minuteMs }));
+    const watcher = await consume(
+      net,
+      "a",
+      "topic://ActiveMQ.Advisory.Queue,ActiveMQ.Advisory.Topic",
+    );
+    await net.run(17 * minuteMs);
+    expect(exists()).toBe(true);
+    await net.run(10 * minuteMs);
+
+    expect(exists()).toBe(false);
+    expect(takeAdvisories(watcher)).toMatchObject([{ operation: "add" }, { operation: "remove" }]);
+    // Withdrawn demand stays for a day.
+    const rows = [...net.rows("a").keys()].filter((row) => !row.startsWith("demand"));
+    expect(rows.filter((row) => row.includes(key))).toEqual([]);
+    expect(net.problems()).toEqual([]);
+  });
+
+  const reasonsToStay: Record<string, (scene: Scene) => unknown> = {
+    "a message": ({ net, arn }) => net.cloud.queues.send(arn, wire),
+    "a delayed message": ({ net, arn }) => net.cloud.queues.send(arn, wire, { delaySeconds: 900 }),
+    "a message in flight": ({ net: { cloud }, arn }) => {
+      cloud.queues.send(arn, wire);
+      cloud.queues.receive(arn, 1, 60 * minuteMs);
+    },
+    "a wildcard consumer": ({ net }) => consume(net, "a", "queue://*"),
+    "a remote consumer": ({ net }) => consume(net, "b", "queue://q"),
+    "another owner": ({ net, arn }) => net.cloud.made.delete(arn),
+    "a message that arrived just before sends were blocked": async ({ net, arn, runUntil }) => {
+      await runUntil("closed");
+      net.cloud.queues.blocked.delete(arn);
+      net.cloud.queues.send(arn, wire);
+      net.cloud.queues.blocked.add(arn);
+    },
+    "its policy turned off during the removal": async ({ net, runUntil }) => {
+      await runUntil("closed");
+      await net.redeploy("a", pair({ gcInactiveDestinations: false }));
+    },
+  };
+  test.for(Object.entries(reasonsToStay))("keeps a queue with %s", async ([, arrange]) => {
+    const scene = await abandon();
+    await arrange(scene);
+    await scene.net.run(14 * minuteMs);
+    expect([scene.exists(), scene.net.cloud.queues.blocked.size]).toEqual([true, 0]);
+  });
+
+  test.for(["queue://q", "queue://ActiveMQ.DLQ"])(
+    "keeps the declared or dead-letter %s",
+    async (key) => {
+      const { net, exists } = await abandon(key, pair({}, { queues: ["q"] }));
+      await net.run(14 * minuteMs);
+      expect(exists()).toBe(true);
+    },
+  );
+
+  test("keeps a topic that gains an SNS subscription while it is closed", async () => {
+    const { net, arn, exists, runUntil } = await abandon("topic://t");
+    await runUntil("closed");
+    net.cloud.topics.subscribe(arn, "arn:aws:sqs:us-east-1:000000000000:mine");
+    await net.run(14 * minuteMs);
+    expect(exists()).toBe(true);
+  });
+
+  test("rejects a direct send to a closed queue", async () => {
+    const { net, arn, runUntil } = await abandon();
+    await runUntil("closed");
+    expect(net.cloud.queues.send(arn, wire)).toBeUndefined();
+  });
+
+  test.for(["idle", "closed", "deleted"])(
+    "delivers a message that is sent while %s",
+    async (phase) => {
+      const { net, runUntil } = await abandon();
+      await runUntil(phase);
+      net.send("a", "queue://q", ["m"]);
+      await net.run(14 * minuteMs);
+      expect((await consume(net, "a", "queue://q")).bodies()).toEqual(["m"]);
+      expect(net.problems()).toEqual([]);
+    },
+  );
+
+  test.for(["closed", "deleted"])("serves a consumer that starts while %s", async (phase) => {
+    const { net, runUntil } = await abandon();
+    await runUntil(phase);
+    const consumer = await consume(net, "a", "queue://q");
+    net.sendDirect("a", "queue://q", ["m"]);
+    await net.run();
+    expect(consumer.bodies()).toEqual(["m"]);
+  });
+
+  test("finishes after failed AWS calls", async () => {
+    const { net, exists } = await abandon();
+    const { guard, resources } = net.broker("a").control;
+    const block = vi.spyOn(guard, "blockSends").mockRejectedValueOnce(new Error("timeout"));
+    vi.spyOn(resources, "remove").mockRejectedValueOnce(new Error("timeout"));
+    await net.run(14 * minuteMs);
+    expect([exists(), block.mock.calls.length]).toEqual([false, 2]);
+  });
+
+  test("recreates the queue for a postponed message in a private queue", async () => {
+    const { net } = await abandon();
+    const client = net.connect("a");
+    const postpone = async () => ({ later: 20 * minuteMs });
+    await client.consume("queue://q", { prefetchSize: 1 }, { acks: true, handle: postpone });
+    await net.run();
+    net.send("a", "queue://q", ["m"]);
+    await net.run();
+    await client.close();
+    await net.run(25 * minuteMs);
+    expect(net.depth("a", "queue://q")).toBe(1);
+  });
+});
