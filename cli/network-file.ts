@@ -25,6 +25,17 @@ export async function loadNetworkFile(file: string): Promise<Network> {
   });
 }
 
+/** Assumes that brokers without an account share that of their first existing resource. */
+export function inferAccounts(network: Network): Network {
+  const unknown = network.brokers.filter(({ account }) => account === placeholderAccount);
+  const account = unknown.flatMap(({ existing = [] }) => existing)[0]?.arn.split(":")[4];
+  if (account === undefined) return network;
+  const brokers = network.brokers.map((broker) =>
+    unknown.includes(broker) ? { ...broker, account } : broker,
+  );
+  return { ...network, brokers };
+}
+
 /** Returns the named broker. The name may be omitted if the network has only one. */
 export function selectBroker(
   { network, brokers }: Network,

@@ -9,6 +9,12 @@ export type {
   FailoverOptions,
 } from "./failover/api.ts";
 export { FailoverError } from "./failover/errors.ts";
+export {
+  type SpanMqEvent,
+  type SpanMqMiddleware,
+  type SpanMqMiddlewareOptions,
+  spanmqMiddleware,
+} from "./lambda/middleware.ts";
 export { type OnceInLambdaOptions, onceInLambda } from "./once/lambda.ts";
 export { type Identified, type Once, type OnceOptions, type OnceStore, once } from "./once/once.ts";
 export { type DynamoStoreOptions, dynamoStore, memoryStore } from "./once/stores.ts";

@@ -1,16 +1,24 @@
 import type { Command } from "commander";
+import type { OwnerStatement } from "../../core/config/existing-access.ts";
 import { CliError, describeError } from "../errors.ts";
-import { fileArgumentHelp, loadNetworkFile, resolveNetworkFile } from "../network-file.ts";
+import {
+  fileArgumentHelp,
+  inferAccounts,
+  loadNetworkFile,
+  resolveNetworkFile,
+} from "../network-file.ts";
 import { pluralize, print, printStatus, toJson } from "../output.ts";
 
 interface CheckFlags {
   readonly strict?: boolean;
+  readonly policies?: boolean;
   readonly json?: boolean;
 }
 
 interface CheckReport {
   readonly errors: readonly string[];
   readonly warnings: readonly { readonly id: string; readonly message: string }[];
+  readonly statements?: readonly OwnerStatement[];
   readonly summary?: string;
 }
 
@@ -25,6 +33,7 @@ export function addCheckCommand(program: Command): void {
     .description("validate a network file without calling AWS")
     .argument("[file]", fileArgumentHelp)
     .option("--strict", "fail on warnings too")
+    .option("--policies", "also print policy statements for same-account existing resources")
     .option("--json", "print the result as JSON")
     .addHelpText("after", examples)
     .action(runCheck);
@@ -32,16 +41,17 @@ export function addCheckCommand(program: Command): void {
 
 async function runCheck(
   fileArgument: string | undefined,
-  { strict, json }: CheckFlags,
+  { strict, json, policies = false }: CheckFlags,
 ): Promise<void> {
   const file = await resolveNetworkFile(fileArgument);
-  const { errors, warnings, summary } = await checkFile(file);
+  const { errors, warnings, statements = [], summary } = await checkFile(file, policies);
   const ok = errors.length === 0 && !(strict && warnings.length > 0);
   if (json) {
-    print(toJson({ file, ok, errors, warnings }));
+    print(toJson({ file, ok, errors, warnings, ...(statements.length > 0 && { statements }) }));
   } else {
     for (const error of errors) printStatus(error);
     for (const { id, message } of warnings) printStatus(`warning (${id}): ${message}`);
+    await printStatements(statements);
     if (ok) print(`${file} is valid. ${summary}`);
   }
   if (!ok)
@@ -51,10 +61,17 @@ async function runCheck(
     );
 }
 
-async function checkFile(file: string): Promise<CheckReport> {
+async function printStatements(statements: readonly OwnerStatement[]): Promise<void> {
+  const { describeOwnerStatement } = await import("../../core/config/existing-access.ts");
+  for (const statement of statements) print(describeOwnerStatement(statement));
+}
+
+async function checkFile(file: string, includeSameAccount: boolean): Promise<CheckReport> {
   const { describeConfigWarning } = await import("../../core/config/warnings/warning.ts");
+  const { listOwnerStatements } = await import("../../core/config/existing-access.ts");
   try {
-    const { network, brokers, connectors, jmsBridges, warnings } = await loadNetworkFile(file);
+    const config = await loadNetworkFile(file);
+    const { network, brokers, connectors, jmsBridges, warnings } = config;
     const counts = [
       pluralize(brokers.length, "broker"),
       pluralize(connectors.length, "one-way link"),
@@ -66,6 +83,7 @@ async function checkFile(file: string): Promise<CheckReport> {
         id: warning.warning,
         message: describeConfigWarning(warning),
       })),
+      statements: listOwnerStatements(inferAccounts(config), { includeSameAccount }),
       summary: `Network ${network}: ${counts.join(", ")}.`,
     };
   } catch (error) {

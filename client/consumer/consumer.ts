@@ -166,7 +166,7 @@ function decodeRecord(
   return undefined;
 }
 
-async function deadLetterExpired(
+export async function deadLetterExpired(
   context: ConnectionContext,
   spec: ConsumerSpec,
   record: TransportRecord,
@@ -185,7 +185,7 @@ async function deadLetterExpired(
   }
 }
 
-function toOutcome(result: unknown): Outcome {
+export function toOutcome(result: unknown): Outcome {
   const later = typeof result === "object" && result !== null && "later" in result && result.later;
   if (typeof later !== "number") return "acknowledge";
   // NaN is not a usable delay, but the handler did ask for redelivery.

@@ -119,7 +119,7 @@ function buildStatement(
     Action: [...new Set(access.flatMap(({ actions }) => actions))],
     // In a key policy, "*" means the key itself.
     Resource: resource.split(":")[2] === "kms" ? "*" : resource,
-    Condition: { ArnEquals: { "aws:PrincipalArn": roleArns } },
+    Condition: { ArnLike: { "aws:PrincipalArn": roleArns } },
   };
 }
 

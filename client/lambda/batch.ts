@@ -1,0 +1,116 @@
+import { parseQueueArn } from "../../aws/shared/addresses.ts";
+import { changeVisibility } from "../../aws/sqs/visibility.ts";
+import { groupBy } from "../../core/group-by.ts";
+import type { ConsumerSpec } from "../../core/presence/presence.ts";
+import { matchesSubscriber } from "../../core/presence/subscriber-filter.ts";
+import { isExpired } from "../../core/routing/expiry.ts";
+import { deadLetterExpired, type Handler, toOutcome } from "../consumer/consumer.ts";
+import { type ReceivedMessage, toReceivedMessage } from "../consumer/message.ts";
+import type { Outcome } from "../consumer/poll.ts";
+import { type OnceOptions, once } from "../once/once.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import { decodeEventRecord, type EventRecord } from "./records.ts";
+
+/** The records of one invocation, and how far they have been handled. */
+export interface Batch {
+  readonly context: ConnectionContext;
+  readonly onceOptions: OnceOptions | undefined;
+  /** The records that have not been acknowledged, in the event's order. */
+  readonly pending: Set<EventRecord>;
+  /** The invocation has responded, so no further handler may start. */
+  isClosed: boolean;
+}
+
+/** SQS hides a message for at most 12 hours from its receipt, and a function runs for 15 minutes. */
+const maxDelaySeconds = 12 * 3_600 - 900;
+
+/** Runs records concurrently, except that a FIFO group runs in order and stops at a failure. */
+export async function processBatch(batch: Batch, handler: Handler): Promise<void> {
+  const groups = groupBy([...batch.pending], ({ orderKey }) => orderKey);
+  await Promise.all([...groups.values()].map((group) => processGroup(batch, group, handler)));
+}
+
+async function processGroup(
+  batch: Batch,
+  records: readonly EventRecord[],
+  handler: Handler,
+): Promise<void> {
+  for (const [index, record] of records.entries()) {
+    if (batch.isClosed) return;
+    const outcome = await processRecord(batch, record, handler).catch((error: Error): Outcome => {
+      batch.context.onProblem(error);
+      return "retry";
+    });
+    if (outcome === "retry") return;
+    if (outcome !== "acknowledge") return delay(batch.context, records.slice(index), outcome.later);
+    batch.pending.delete(record);
+  }
+}
+
+async function processRecord(
+  { context, onceOptions }: Batch,
+  record: EventRecord,
+  handler: Handler,
+): Promise<Outcome> {
+  const { transport, sourceArn } = record;
+  const message = decodeEventRecord(context, record);
+  const received = toReceivedMessage(message, transport.receiveCount);
+  const spec = describeConsumer(context, sourceArn, received.destination);
+  if (!matchesSubscriber(spec, context.id, message)) return "acknowledge";
+  if (isExpired(message, Date.now())) return deadLetterExpired(context, spec, transport, message);
+  // A queue's consumers share one scope, also with clients. Each topic subscriber needs its own.
+  const scope =
+    onceOptions?.scope ?? (message.destination.kind === "queue" ? received.destination : sourceArn);
+  try {
+    if (onceOptions) return await runOnce(handler, received, { ...onceOptions, scope });
+    return toOutcome(await handler(received));
+  } catch (cause) {
+    const text = `message ${message.id} of ${received.destination} failed and will be redelivered`;
+    throw new SpanMqError(text, { code: "HANDLER_FAILED", cause });
+  }
+}
+
+/** The queue of a declared durable subscription has that subscription's name and selector. */
+function describeConsumer(
+  { config, addresses }: ConnectionContext,
+  sourceArn: string,
+  destination: string,
+): ConsumerSpec {
+  const declared = config.consumers.find(
+    ({ ownQueue: queue }) =>
+      queue && addresses.queueOf({ to: "own-queue", queue }).arn === sourceArn,
+  );
+  return { id: "lambda", destination, priority: 0, ...declared };
+}
+
+async function runOnce(
+  handler: Handler,
+  message: ReceivedMessage,
+  options: OnceOptions,
+): Promise<Outcome> {
+  let postponement: Outcome | undefined;
+  const handleOnce = once(async () => {
+    const outcome = toOutcome(await handler(message));
+    if (outcome === "acknowledge") return;
+    postponement = outcome;
+    // Throwing makes `once` forget the message, so that its redelivery is not a duplicate.
+    throw new Error("the handler postponed the message");
+  }, options);
+  try {
+    return toOutcome(await handleOnce(message));
+  } catch (error) {
+    if (postponement) return postponement;
+    throw error;
+  }
+}
+
+async function delay(
+  { sqs }: ConnectionContext,
+  records: readonly EventRecord[],
+  delayMs: number,
+): Promise<void> {
+  const seconds = Math.min(Math.max(0, Math.ceil(delayMs / 1_000)), maxDelaySeconds);
+  const changes = records.flatMap(({ receipt }) => (receipt ? [{ receipt, seconds }] : []));
+  await changeVisibility(sqs, parseQueueArn(records[0]?.sourceArn ?? "").url, changes);
+}

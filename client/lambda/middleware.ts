@@ -1,0 +1,130 @@
+import type { SNSEvent, SQSBatchResponse, SQSEvent } from "aws-lambda";
+import { connectionId } from "../../core/ids.ts";
+import type { Handler } from "../consumer/consumer.ts";
+import { type OnceOptions, once } from "../once/once.ts";
+import { openContext } from "../open-context.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import {
+  emitWarning,
+  guardProblemListener,
+  requireOptions,
+  SpanMqError,
+} from "../shared/errors.ts";
+import type { BrokerOptions } from "../shared/options.ts";
+import { type Batch, processBatch } from "./batch.ts";
+import { readEventRecords } from "./records.ts";
+
+export interface SpanMqMiddlewareOptions extends BrokerOptions {
+  /** Skips messages that were already handled. @default every delivery runs the handler */
+  readonly once?: OnceOptions;
+  /** Receives the error of each failed message. @default a warning in the function's log */
+  readonly onProblem?: (problem: Error) => void;
+}
+
+/** The event that a function receives behind `spanmqMiddleware`. */
+export type SpanMqEvent = (SQSEvent | SNSEvent) & {
+  /** Runs `handler` for each decoded message. A message whose handler throws is redelivered. */
+  consume(handler: Handler): Promise<void>;
+};
+
+/** The part of middy's request that is used here, so that the package does not depend on middy. */
+interface MiddyRequest {
+  event: SpanMqEvent;
+  response: unknown;
+  readonly error: Error | null | undefined;
+}
+
+export interface SpanMqMiddleware {
+  before(request: MiddyRequest): Promise<void>;
+  after(request: MiddyRequest): Promise<void>;
+  onError(request: MiddyRequest): Promise<void>;
+}
+
+interface Invocation extends Batch {
+  /** Set once the function has called `consume`. */
+  running?: Promise<void>;
+  isFinished?: true;
+}
+
+/**
+ * Creates a middy middleware for SQS and SNS events. It adds `consume` to the event, and responds
+ * with the messages that were not handled. An SQS event source must set `reportBatchItemFailures`,
+ * or Lambda deletes those too. The function needs the permissions of `grantConsume`.
+ *
+ * @example
+ * export const handler = middy()
+ *   .use(spanmqMiddleware({ network: "orders", broker: "eu" }))
+ *   .handler((event) => event.consume(({ text }) => bill(JSON.parse(text))));
+ */
+export function spanmqMiddleware(options: SpanMqMiddlewareOptions): SpanMqMiddleware {
+  requireOptions("spanmqMiddleware", options);
+  // Reports invalid options when the function starts, rather than on each message.
+  if (options.once) once(() => {}, options.once);
+  const loadContext = createContextLoader(options);
+  const invocations = new WeakMap<MiddyRequest, Invocation>();
+  return {
+    async before(request) {
+      const pending = new Set(readEventRecords(request.event));
+      const context = await loadContext();
+      const invocation = { context, onceOptions: options.once, pending, isClosed: false };
+      invocations.set(request, invocation);
+      request.event = { ...request.event, consume: (handler) => consume(invocation, handler) };
+    },
+
+    async after(request) {
+      const invocation = invocations.get(request);
+      if (!invocation?.running)
+        throw new SpanMqError("no message was handled: call event.consume(handler)", {
+          code: "INVALID_ARGUMENT",
+        });
+      await invocation.running;
+      if (hasFailedSnsRecord(invocation))
+        throw new SpanMqError("the SNS message was not handled", { code: "HANDLER_FAILED" });
+      request.response = toBatchResponse(invocation);
+    },
+
+    // Only a timeout keeps the finished messages. After any other error, such as a failed commit of
+    // the whole batch, the invocation fails and all its messages are redelivered.
+    async onError(request) {
+      const invocation = invocations.get(request);
+      if (!invocation) return;
+      invocation.isClosed = true;
+      const wasInterrupted = request.error?.name === "TimeoutError" && !invocation.isFinished;
+      if (!wasInterrupted || hasFailedSnsRecord(invocation)) return;
+      const text = `the function timed out: ${invocation.pending.size} messages will be redelivered`;
+      invocation.context.onProblem(new SpanMqError(text, { code: "TIMEOUT" }));
+      request.response = toBatchResponse(invocation);
+    },
+  };
+}
+
+function consume(invocation: Invocation, handler: Handler): Promise<void> {
+  if (typeof handler !== "function" || invocation.running)
+    throw new SpanMqError("call event.consume once, with a function that handles one message", {
+      code: "INVALID_ARGUMENT",
+    });
+  invocation.running = processBatch(invocation, handler).then(() => {
+    invocation.isFinished = true;
+  });
+  return invocation.running;
+}
+
+/** SNS events have no partial response. Lambda retries one only if the invocation fails. */
+function hasFailedSnsRecord({ pending }: Batch): boolean {
+  return [...pending].some(({ receipt }) => receipt === undefined);
+}
+
+function toBatchResponse({ pending }: Batch): SQSBatchResponse {
+  const ids = new Set([...pending].map(({ transport }) => transport.id));
+  return { batchItemFailures: [...ids].map((itemIdentifier) => ({ itemIdentifier })) };
+}
+
+/** Reads the broker's configuration and keys once. After a failure, the next call tries again. */
+function createContextLoader(options: SpanMqMiddlewareOptions): () => Promise<ConnectionContext> {
+  const onProblem = guardProblemListener(options.onProblem ?? emitWarning);
+  let context: ConnectionContext | undefined;
+  return async () => {
+    context ??= await openContext(options, connectionId("lambda"), onProblem);
+    return context;
+  };
+}

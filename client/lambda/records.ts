@@ -1,0 +1,86 @@
+import type { SNSEvent, SNSEventRecord, SQSEvent, SQSRecord } from "aws-lambda";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { fromLambdaRecord } from "../../aws/lambda/event-records.ts";
+import { type Destination, toDestination } from "../../core/destination/destination.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
+import { decodePhysicalName } from "../../core/destination/physical-name.ts";
+import { parseTopicArn } from "../../core/destination/topic-arn.ts";
+import { decodeConsumed, readHeaderDestination } from "../../core/message/decode/decode.ts";
+import type { Message, TransportRecord } from "../../core/message/message.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+
+/** One record of an SQS or SNS event. */
+export interface EventRecord {
+  readonly transport: TransportRecord;
+  /** The ARN of the queue or SNS subscription that delivered the record. */
+  readonly sourceArn: string;
+  /** Records with the same key run in order: those of a FIFO group, or copies of one record. */
+  readonly orderKey: string;
+  /** Absent for a record from SNS. */
+  readonly receipt?: string;
+}
+
+export function readEventRecords(event: SQSEvent | SNSEvent | undefined): EventRecord[] {
+  const records: readonly (SQSRecord | SNSEventRecord)[] | undefined = event?.Records;
+  if (!Array.isArray(records) || !records.every((record) => record?.Sns ?? record?.receiptHandle))
+    throw new SpanMqError("the event is not from SQS or SNS: check the function's event source", {
+      code: "INVALID_ARGUMENT",
+    });
+  return records.map((record) => (record.Sns ? fromSnsRecord(record) : fromSqsRecord(record)));
+}
+
+/** Decodes a record as the client's consumers do. Throws if it is unreadable. */
+export function decodeEventRecord(context: ConnectionContext, record: EventRecord): Message {
+  const { config, addresses, verify, bridgeOwners } = context;
+  const destination = findQueueDestination(context, record);
+  const decoded = decodeConsumed(record.transport, {
+    self: config.broker,
+    hash: sha256,
+    verify,
+    owners: bridgeOwners,
+    topicOf: (arn) => parseTopicArn(config.network, addresses.own, arn),
+    ...(destination && { destination }),
+  });
+  if (decoded.arrival === "message") return decoded.message;
+  const reason = "why" in decoded ? decoded.why : decoded.arrival;
+  throw new SpanMqError(
+    `message ${record.transport.id} of ${record.sourceArn} cannot be decoded by broker ${config.broker}: ${reason}`,
+    { code: "MESSAGE_UNREADABLE" },
+  );
+}
+
+function fromSqsRecord(record: SQSRecord): EventRecord {
+  const { eventSourceARN: sourceArn, attributes, messageId, receiptHandle: receipt } = record;
+  const orderKey = isFifoName(sourceArn) ? (attributes.MessageGroupId ?? "") : messageId;
+  return { transport: fromLambdaRecord(record), sourceArn, orderKey, receipt };
+}
+
+/** `Sns` has the same fields as the envelope that SNS sends to a queue. */
+function fromSnsRecord({ Sns, EventSubscriptionArn: sourceArn }: SNSEventRecord): EventRecord {
+  const { MessageId: id, Timestamp } = Sns;
+  const transport = {
+    ref: id,
+    id,
+    body: JSON.stringify(Sns),
+    attributes: {},
+    sentAt: Date.parse(Timestamp),
+    receiveCount: 1,
+  };
+  return { transport, sourceArn, orderKey: id };
+}
+
+/** On a queue that is not one of the broker's destinations, the header or the SQS name decides. */
+function findQueueDestination(
+  { config, addresses }: ConnectionContext,
+  { sourceArn, transport, receipt }: EventRecord,
+): Destination | undefined {
+  if (receipt === undefined) return undefined;
+  const queueName = sourceArn.slice(sourceArn.lastIndexOf(":") + 1);
+  const decoded = decodePhysicalName(queueName);
+  if (decoded?.kind === "q") return { kind: "queue", name: decoded.name };
+  const declared = config.queues
+    .map((name) => toDestination(name))
+    .find((queue) => addresses.own.destinationArn(queue) === sourceArn);
+  return declared ?? readHeaderDestination(transport) ?? { kind: "queue", name: queueName };
+}

@@ -1,0 +1,51 @@
+import { LambdaClient } from "@aws-sdk/client-lambda";
+import { expect, test, vi } from "vitest";
+import { createEventSourceMappings } from "../../../aws/lambda/mappings.ts";
+import { createAddressResolver } from "../../../aws/shared/addresses.ts";
+import { getBrokerConfig } from "../../../core/config/network.ts";
+import { brokerId } from "../../../core/ids.ts";
+import { aNetwork, parseValidNetwork } from "../../core/config/parse.ts";
+import { sha256 } from "../../support/hash.ts";
+
+const addresses = createAddressResolver(
+  getBrokerConfig(parseValidNetwork(aNetwork()), brokerId("us")),
+  sha256,
+);
+const jobs = { kind: "queue", name: "jobs" } as const;
+const EventSourceArn = addresses.own.destinationArn(jobs);
+const firstPage = {
+  NextMarker: "next",
+  EventSourceMappings: [
+    { EventSourceArn, State: "Enabled" },
+    { EventSourceArn, State: "Disabled" },
+    { EventSourceArn: `${EventSourceArn}-other`, State: "Enabled" },
+    { State: "Enabled" },
+  ],
+};
+
+test("lists the active mappings of the broker's queues from every page", async () => {
+  const { result } = await list(async () => ({
+    EventSourceMappings: [{ EventSourceArn, State: "Updating" }],
+  }));
+  expect(result).toEqual([
+    { queue: "queue://jobs", state: "enabled" },
+    { queue: "queue://jobs", state: "updating" },
+  ]);
+});
+
+test("reports a failed page and returns no partial list", async () => {
+  const error = new Error("Rate exceeded");
+  expect(await list(() => Promise.reject(error))).toEqual({ result: undefined, errors: [error] });
+});
+
+async function list(getSecondPage: () => Promise<object>) {
+  const lambda = new LambdaClient({ region: "us-east-1", endpoint: "http://127.0.0.1:1" });
+  lambda.send = vi.fn().mockResolvedValueOnce(firstPage).mockImplementation(getSecondPage);
+  const errors: unknown[] = [];
+  const mappings = createEventSourceMappings({
+    addressResolver: async () => addresses,
+    lambda,
+    onError: (error) => void errors.push(error),
+  });
+  return { result: await mappings.list([jobs]), errors };
+}

@@ -1,0 +1,175 @@
+import middy from "@middy/core";
+import type { Context } from "aws-lambda";
+import { beforeEach, expect, test, vi } from "vitest";
+import { createAddressResolver } from "../../aws/shared/addresses.ts";
+import {
+  type Handler,
+  memoryStore,
+  type SpanMqEvent,
+  type SpanMqMiddlewareOptions,
+  spanmqMiddleware,
+} from "../../client/index.ts";
+import { getBrokerConfig } from "../../core/config/network.ts";
+import { brokerId } from "../../core/ids.ts";
+import { withResolvers } from "../../core/with-resolvers.ts";
+import { aNetwork, parseValidNetwork } from "../core/config/parse.ts";
+import { sha256 } from "../support/hash.ts";
+
+const queueArn = "arn:aws:sqs:us-east-1:123456789012:spanmq-orders-us-q-jobs";
+const topicArn = "arn:aws:sns:us-east-1:123456789012:spanmq-orders-us-t-prices";
+const config = getBrokerConfig(parseValidNetwork(aNetwork()), brokerId("us"));
+const send = vi.fn(async (_command: { input: object }) => ({}));
+const onProblem = vi.fn();
+
+vi.mock("../../client/open-context.ts", () => ({
+  openContext: async () => ({
+    config,
+    addresses: createAddressResolver(config, sha256),
+    sqs: { send },
+    onProblem,
+  }),
+}));
+beforeEach(() => void vi.clearAllMocks());
+
+test("reports only the failed records of a standard queue", async () => {
+  const response = await consume([aRecord("a1"), aRecord("a2"), aRecord("a3")], failOn("a2"));
+  expect(response).toEqual(failures("a2"));
+  expect(onProblem.mock.calls).toMatchObject([[{ code: "HANDLER_FAILED" }]]);
+});
+
+test("stops a FIFO group at its first failure and finishes the other groups", async () => {
+  const handler = vi.fn(failOn("a2"));
+  expect(await consume(fifoRecords("a1", "b1", "a2", "a3", "b2"), handler)).toEqual(
+    failures("a2", "a3"),
+  );
+  expect(handler.mock.calls.map(([{ text }]) => text)).toEqual(["a1", "b1", "a2", "b2"]);
+});
+
+test("keeps an unreadable record and does not pass it to the handler", async () => {
+  const handler = vi.fn();
+  expect(await consume([aRecord("a1", { v: 99, min: 99 })], handler)).toEqual(failures("a1"));
+  expect(handler).not.toHaveBeenCalled();
+  expect(onProblem.mock.calls).toMatchObject([[{ code: "MESSAGE_UNREADABLE" }]]);
+});
+
+test("acknowledges an expired message only after the broker has accepted it", async () => {
+  const records = [aRecord("a1", { v: 1, timestamp: 1, expiration: 2 })];
+  send.mockRejectedValueOnce(new Error("throttled"));
+  expect(await consume(records, failOn("a1"))).toEqual(failures("a1"));
+  expect(await consume(records, failOn("a1"))).toEqual(failures());
+  expect(send.mock.lastCall?.[0].input).toMatchObject({
+    QueueUrl: expect.stringMatching(/ingress$/),
+  });
+});
+
+test("with once, runs a postponed message again and then skips its duplicates", async () => {
+  const once = { store: memoryStore(), handlerTimeout: 60_000 };
+  const handler = vi.fn().mockReturnValueOnce({ later: 5_000 });
+  for (const expected of [failures("a1"), failures(), failures()])
+    expect(await consume([aRecord("a1")], handler, { once })).toEqual(expected);
+  expect(handler).toHaveBeenCalledTimes(2);
+  expect(send.mock.lastCall?.[0].input).toMatchObject({ Entries: [{ VisibilityTimeout: 5 }] });
+});
+
+test("decodes SNS events, and applies once to each subscription separately", async () => {
+  const once = { store: memoryStore(), handlerTimeout: 60_000 };
+  const handler = vi.fn();
+  for (const id of ["x", "x", "y"]) await consume([anSnsRecord(id)], handler, { once });
+  const message = { id: "m", destination: "topic://prices", text: "1.08", properties: { n: 7 } };
+  expect(handler.mock.calls).toMatchObject([[message], [message]]);
+});
+
+test("fails the invocation when the handler of an SNS event throws", async () => {
+  await expect(consume([anSnsRecord("x")], failOn("1.08"))).rejects.toThrow("not handled");
+});
+
+test("acknowledges the finished messages when the function is about to time out", async () => {
+  const slow = withResolvers<void>();
+  const handler = vi.fn<Handler>(({ text }) => text === "a2" && slow.promise);
+  let running: Promise<void> | undefined;
+  const run = (event: SpanMqEvent) => {
+    running = event.consume(handler);
+    return running;
+  };
+  expect(await invoke(fifoRecords("a1", "a2", "a3"), run, {}, 10)).toEqual(failures("a2", "a3"));
+  slow.resolve();
+  await running;
+  expect(handler).toHaveBeenCalledTimes(2);
+});
+
+test("fails the whole batch if the function throws after consuming it", async () => {
+  const run = async (event: SpanMqEvent) => {
+    await event.consume(() => {});
+    throw new Error("commit failed");
+  };
+  await expect(invoke([aRecord("a1")], run)).rejects.toThrow("commit failed");
+});
+
+test("explains a missing consume call and an event from another service", async () => {
+  await expect(invoke([aRecord("a1")], async () => {})).rejects.toThrow("call event.consume");
+  await expect(consume([{ s3: {} }], () => {})).rejects.toThrow("not from SQS or SNS");
+});
+
+type Options = Partial<SpanMqMiddlewareOptions>;
+
+function consume(records: object[], handler: Handler, options?: Options): Promise<unknown> {
+  return invoke(records, (event) => event.consume(handler), options);
+}
+
+async function invoke(
+  Records: object[],
+  run: (event: SpanMqEvent) => Promise<void>,
+  options: Options = {},
+  remainingMs = 60_000,
+): Promise<unknown> {
+  const handler = middy()
+    .use(spanmqMiddleware({ network: "orders", broker: "us", ...options }))
+    .handler((event) => run(event));
+  return handler(
+    { Records } as SpanMqEvent,
+    { getRemainingTimeInMillis: () => remainingMs } as Context,
+  );
+}
+
+/** The id is also the body, and its first letter is the message group. */
+function aRecord(id: string, header?: object): object {
+  return {
+    messageId: id,
+    receiptHandle: id,
+    body: id,
+    eventSourceARN: queueArn,
+    attributes: { SentTimestamp: "1", ApproximateReceiveCount: "1", MessageGroupId: id[0] },
+    messageAttributes: header
+      ? { SpanMQ: { dataType: "String", stringValue: JSON.stringify(header) } }
+      : {},
+  };
+}
+
+function fifoRecords(...ids: string[]): object[] {
+  return ids.map((id) => ({ ...aRecord(id), eventSourceARN: `${queueArn}.fifo` }));
+}
+
+function anSnsRecord(subscription: string): object {
+  return {
+    EventSubscriptionArn: `${topicArn}:${subscription}`,
+    Sns: {
+      Type: "Notification",
+      MessageId: "m",
+      TopicArn: topicArn,
+      Subject: null,
+      Message: "1.08",
+      Timestamp: "2026-01-01T00:00:00.000Z",
+      MessageAttributes: { n: { Type: "Number", Value: "7" } },
+    },
+  };
+}
+
+function failOn(failing: string): Handler {
+  return ({ text }) => {
+    if (text === failing) throw new Error("failed");
+  };
+}
+
+function failures(...ids: string[]): object {
+  return { batchItemFailures: ids.map((itemIdentifier) => ({ itemIdentifier })) };
+}

@@ -1,0 +1,155 @@
+import { App, Stack } from "aws-cdk-lib";
+import { Annotations, Match, Template } from "aws-cdk-lib/assertions";
+import { Code, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambda";
+import { Topic } from "aws-cdk-lib/aws-sns";
+import { Queue, QueueEncryption } from "aws-cdk-lib/aws-sqs";
+import { describe, expect, test } from "vitest";
+import { listOwnerStatements } from "../../../core/config/existing-access.ts";
+import { BrokerStack, type Network, withExisting } from "../../../infra/index.ts";
+import { aNetwork, parseValidNetwork } from "../../core/config/parse.ts";
+import { resolveTemplate } from "../../support/template/deployed.ts";
+import { evaluateRequest, type Statement } from "../../support/template/policy.ts";
+
+const account = "123456789012";
+const owner = "999999999999";
+const queueArn = `arn:aws:sqs:us-east-1:${owner}:jobs`;
+const topicArn = `arn:aws:sns:us-east-1:${owner}:prices`;
+const encryptionKey = `arn:aws:kms:us-east-1:${owner}:key/abc`;
+const links = [{ link: "us -> eu", name: "l" }];
+
+describe("existing resources in another account", () => {
+  const network = parseValidNetwork(
+    aNetwork(
+      {
+        queues: [{ name: "jobs", arn: queueArn, encryptionKey }],
+        topics: [{ name: "prices", arn: topicArn }],
+      },
+      { links },
+    ),
+  );
+  const { us, eu } = createBrokers(createApp(), network);
+  const templates = { us: resolveTemplate(us), eu: resolveTemplate(eu) };
+
+  test("are neither created nor given a policy", () => {
+    const resources = templates.us.resources.filter(({ type }) => /^AWS::S[QN]S::/.test(type));
+    expect(JSON.stringify(resources)).not.toMatch(/q-jobs|t-prices/);
+    expect([queueArn, topicArn].flatMap(templates.us.resourcePolicy)).toEqual([]);
+  });
+
+  test("have their owner's statements printed during synthesis", () => {
+    Annotations.fromStack(us).hasWarning("*", Match.stringLikeRegexp(`policy of ${topicArn}`));
+  });
+
+  test.for([
+    ["dispatch", "sqs:ReceiveMessage", queueArn],
+    ["dispatch", "sqs:SendMessage", queueArn],
+    ["dispatch", "sns:Publish", topicArn],
+    ["dispatch", "kms:GenerateDataKey", encryptionKey],
+    ["control", "sqs:GetQueueAttributes", queueArn],
+    ["control", "sns:Subscribe", topicArn],
+    ["deployment", "sns:ListSubscriptionsByTopic", topicArn],
+  ] as const)("let %s call %s with those statements", ([role, action, resource]) => {
+    const statements = listOwnerStatements(network)
+      .filter((each) => each.resource === resource)
+      .map(({ statement }) => statement as unknown as Statement);
+    expect(evaluate(role, { action, resource, owner }, statements)).toBe("allowed");
+  });
+
+  test.for([
+    ["sqs:DeleteQueue", queueArn],
+    ["sqs:SetQueueAttributes", queueArn],
+    ["sns:DeleteTopic", topicArn],
+    ["sns:SetTopicAttributes", topicArn],
+  ] as const)("let no role call %s", ([action, resource]) => {
+    for (const role of ["dispatch", "control", "deployment"])
+      expect(evaluate(role, { action, resource, owner: account }, [])).toBe("not allowed");
+  });
+
+  test.for([
+    ["eu", "eu-west-1", "in-us-l"],
+    ["us", "us-east-1", "sys-undelivered-l"],
+    ["us", "us-east-1", "sys-feed"],
+  ] as const)("may deliver to broker %s in %s through %s", ([broker, region, queue]) => {
+    const resource = `arn:aws:sqs:${region}:${account}:spanmq-orders-${broker}-${queue}`;
+    const request = {
+      caller: { service: "sns.amazonaws.com" },
+      action: "sqs:SendMessage",
+      resource,
+      owner: account,
+      context: { "aws:SourceArn": topicArn },
+    };
+    expect(evaluateRequest(request, [], templates[broker].resourcePolicy(resource))).toBe(
+      "allowed",
+    );
+  });
+
+  function evaluate(
+    role: string,
+    request: { action: string; resource: string; owner: string },
+    statements: Statement[],
+  ): string {
+    const name = `spanmq-orders-us-${role}`;
+    const caller = { role: `arn:aws:iam::${account}:role/${name}` };
+    return evaluateRequest({ ...request, caller }, templates.us.identityPolicy(name), statements);
+  }
+});
+
+describe("withExisting", () => {
+  const network = parseValidNetwork(aNetwork({}, { links }));
+
+  test("joins constructs of another stack, with their keys and consumers", () => {
+    const app = createApp();
+    const shop = new Stack(app, "Shop", { env: { account, region: "us-east-1" } });
+    const queue = new Queue(shop, "Jobs", { fifo: true, encryption: QueueEncryption.KMS });
+    const topic = new Topic(shop, "Prices", { topicName: "legacy-prices" });
+    const { us, eu } = createBrokers(
+      app,
+      withExisting(network, [
+        { broker: "us", name: "jobs.fifo", resource: queue },
+        { broker: "us", name: "prices", resource: topic },
+      ]),
+    );
+    const worker = new LambdaFunction(us, "Worker", {
+      runtime: Runtime.NODEJS_24_X,
+      code: Code.fromInline("//"),
+      handler: "index.handler",
+    });
+    us.queue("jobs.fifo").addConsumer(worker);
+    us.topic("prices").addConsumer(worker);
+
+    const template = Template.fromStack(us);
+    template.hasResourceProperties("AWS::Lambda::EventSourceMapping", {
+      EventSourceArn: { "Fn::ImportValue": Match.stringLikeRegexp("Jobs") },
+    });
+    template.hasResourceProperties("AWS::SNS::Subscription", {
+      TopicArn: { "Fn::ImportValue": Match.stringLikeRegexp("Prices") },
+    });
+    expect(JSON.stringify(template.findResources("AWS::IAM::Policy"))).toContain("JobsKey");
+    expect(JSON.stringify(Template.fromStack(eu).findResources("AWS::SQS::QueuePolicy"))).toContain(
+      `${account}:legacy-prices`,
+    );
+    expect(eu.incomingLinks[0]?.fifoQueue).toBeDefined();
+    Template.fromStack(shop).resourceCountIs("AWS::SQS::QueuePolicy", 0);
+  });
+
+  test.for([
+    { broker: "uk", name: "jobs", says: "no such broker" },
+    { broker: "eu", name: "jobs", says: "the broker's region" },
+    { broker: "us", name: "jobs.>", says: "the name" },
+    { broker: "us", name: "jobs.fifo", says: "must end in .fifo" },
+  ])("rejects $name on $broker", ({ broker, name, says }) => {
+    const resource = Queue.fromQueueArn(new Stack(), "Jobs", queueArn);
+    expect(() => withExisting(network, [{ broker, name, resource }])).toThrow(says);
+  });
+});
+
+function createApp(): App {
+  return new App({ context: { "aws:cdk:bundling-stacks": [] } });
+}
+
+function createBrokers(app: App, network: Network): Record<"us" | "eu", BrokerStack> {
+  return {
+    us: new BrokerStack(app, "Us", { network, broker: "us" }),
+    eu: new BrokerStack(app, "Eu", { network, broker: "eu" }),
+  };
+}
