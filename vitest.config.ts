@@ -17,7 +17,12 @@ const projects: Readonly<Record<string, Project>> = {
   infra: { timeoutMs: 120_000, isolate: false, slow: ["separate-cdk-copy"] },
   client: {
     timeoutMs: 300_000,
-    slow: ["cross-region", "failover/network", "consumer/{durable,topic-selectors,unregister}"],
+    slow: [
+      "advisories",
+      "cross-region",
+      "failover/network",
+      "consumer/{durable,topic-selectors,unregister}",
+    ],
   },
   bridge: { timeoutMs: 120_000 },
   local: {
