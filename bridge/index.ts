@@ -23,4 +23,16 @@ export type { BridgeSettings } from "../core/jms-bridge/runner/settings.ts";
 export type { BridgeCounters, BridgeStateName } from "../core/jms-bridge/state.ts";
 export type { AmqpLogin, AmqpOptions } from "./amqp/options.ts";
 export { amqpSource, amqpTarget } from "./amqp/provider.ts";
+export type { ArnOptions, AwsAccess, SnsSourceOptions, SpanMqOptions } from "./aws/options.ts";
+export {
+  snsSource,
+  snsTarget,
+  spanMqSource,
+  spanMqTarget,
+  sqsSource,
+  sqsTarget,
+} from "./aws/providers.ts";
+export { type ContractCheck, type ContractOptions, providerContract } from "./contract.ts";
+export type { ContractSubject } from "./contract-harness.ts";
 export { createJmsBridge, type JmsBridgeOptions, type StandaloneBridge } from "./create.ts";
+export { createMessageFilter } from "./selector.ts";

@@ -117,7 +117,7 @@ export function startConsumer(
  * Consumers of a JMS queue normally share one SQS queue. A topic, wildcard, selector or
  * `prefetchSize` needs a queue for this consumer alone (`ownQueue`).
  */
-function listSources({ id, addresses }: ConnectionContext, spec: ConsumerSpec): Source[] {
+export function listSources({ id, addresses }: ConnectionContext, spec: ConsumerSpec): Source[] {
   const sources = new Map<string, Source>();
   // A presence is the broker's record of a consumer. Only its queue names are needed here.
   const unusedLeaseEnd = 0;

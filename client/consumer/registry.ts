@@ -60,11 +60,7 @@ export class ConsumerRegistry {
   ): Promise<Consumer> {
     checkConsumerArguments(handler, options);
     options.signal?.throwIfAborted();
-    this.#createdCount += 1;
-    const spec = applyOwnershipPolicy(
-      buildSpec(`c${this.#createdCount}`, destination, options, durable),
-      this.#context.config.destinationPolicies,
-    );
+    const spec = this.#createSpec(destination, options, durable);
     const registration: Registration = { spec };
     this.#registrations.set(spec.id, registration);
     try {
@@ -85,6 +81,21 @@ export class ConsumerRegistry {
     return { close, [Symbol.asyncDispose]: close, filteredCount, passedOver: filteredCount };
   }
 
+  /** Registers a consumer whose queues the caller polls. `unregisterAll` removes it. */
+  async addExternal(
+    destination: Destination,
+    options: ConsumerOptions,
+    durable?: DurableKey,
+  ): Promise<ConsumerSpec> {
+    const spec = this.#createSpec(destination, options, durable);
+    const registration: Registration = { spec };
+    this.#registrations.set(spec.id, registration);
+    await this.#register(spec, undefined);
+    // Only a running consumer is told when it loses its durable subscription.
+    registration.running = { stop: async () => {}, filteredCount: () => 0 };
+    return spec;
+  }
+
   /** Stops polling and waits for the running handlers. Lease renewal continues meanwhile. */
   async stopAll(): Promise<void> {
     await Promise.all([...this.#registrations.values()].map(({ running }) => running?.stop()));
@@ -100,6 +111,18 @@ export class ConsumerRegistry {
       this.#registrations.clear();
       await this.#announcements.drain();
     }
+  }
+
+  #createSpec(
+    destination: Destination,
+    options: ConsumerOptions,
+    durable: DurableKey | undefined,
+  ): ConsumerSpec {
+    this.#createdCount += 1;
+    return applyOwnershipPolicy(
+      buildSpec(`c${this.#createdCount}`, destination, options, durable),
+      this.#context.config.destinationPolicies,
+    );
   }
 
   async #register(spec: ConsumerSpec, signal: AbortSignal | undefined): Promise<void> {

@@ -161,7 +161,7 @@ async function createTopic(
   });
 }
 
-function undeclaredError(broker: string, destination: Destination): SpanMqError {
+export function undeclaredError(broker: string, destination: Destination): SpanMqError {
   const declare = `declare it in "${destination.kind}s"`;
   const remedy = isFifo(destination)
     ? `FIFO destinations are not created on first use, so ${declare}`
@@ -172,7 +172,7 @@ function undeclaredError(broker: string, destination: Destination): SpanMqError 
 }
 
 /** Returns the size in bytes. Throws if a later hop could reject the message as too large. */
-function checkSize(message: ProducerMessage, wire: WireMessage): number {
+export function checkSize(message: ProducerMessage, wire: WireMessage): number {
   const kind = chooseSizeLimit(message);
   const bytes = countWireBytes(wire);
   if (bytes <= maxMessageBytes[kind]) return bytes;

@@ -7,15 +7,18 @@ const parseOptions = { allowTrailingComma: true, allowEmptyContent: true };
 const maxDepth = 64;
 
 /** Parses UTF-8 or UTF-16 JSON with comments and trailing commas. Throws a `NetworkError`. */
-export function parseJsonFile(path: string, bytes: Buffer): unknown {
+export function parseJsonFile(
+  path: string,
+  bytes: Buffer,
+  emptyAdvice = "write an object with `network` and `brokers`",
+): unknown {
   const encoding = detectEncoding(bytes);
   const text = new TextDecoder(encoding).decode(bytes);
   if (text.slice(0, 4).includes("\0"))
     throw new NetworkError([`${path} is not UTF-8 or UTF-16 text: save it as UTF-8`]);
   checkSyntax(path, text);
   const tree = parseTree(text, [], parseOptions);
-  if (tree === undefined)
-    throw new NetworkError([`${path} is empty: write an object with \`network\` and \`brokers\``]);
+  if (tree === undefined) throw new NetworkError([`${path} is empty: ${emptyAdvice}`]);
   // Unlike `parse`, this keeps a `__proto__` key, so validation can report it.
   return getNodeValue(tree);
 }

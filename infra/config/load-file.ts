@@ -11,6 +11,10 @@ import { NetworkError } from "./network-error.ts";
 import { type AccountOptions, validateNetwork } from "./validate.ts";
 
 const maxFileBytes = 1024 * 1024;
+const networkAdvice = {
+  missing: "write one with `spanmq init`, or check the path",
+  tooLarge: "a network file: check the path, or replace long lists with wildcards",
+};
 const preferredNames = ["network.ts", "network.jsonc"];
 const otherNames = ["network.json", "network.mts", "network.mjs"];
 
@@ -43,11 +47,8 @@ export function findNetworkFile(directory: string): string | undefined {
   return undefined;
 }
 
-async function readWithinLimit(path: string): Promise<Buffer> {
-  if (!existsSync(path))
-    throw new NetworkError([
-      `no configuration at ${path}: write one with \`spanmq init\`, or check the path`,
-    ]);
+export async function readWithinLimit(path: string, advice = networkAdvice): Promise<Buffer> {
+  if (!existsSync(path)) throw new NetworkError([`no configuration at ${path}: ${advice.missing}`]);
   if (statSync(path).isDirectory())
     throw new NetworkError([`${path} is a directory: name the file in it`]);
   // A pipe has no size to check first. `end` is inclusive, so this reads one byte past the limit.
@@ -57,10 +58,7 @@ async function readWithinLimit(path: string): Promise<Buffer> {
     },
   );
   if (bytes.length > maxFileBytes)
-    throw new NetworkError([
-      `${path} is larger than 1 MiB, the limit for a network file: ` +
-        "check the path, or replace long lists with wildcards",
-    ]);
+    throw new NetworkError([`${path} is larger than 1 MiB, the limit for ${advice.tooLarge}`]);
   return bytes;
 }
 

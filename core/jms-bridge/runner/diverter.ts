@@ -82,7 +82,10 @@ export class Diverter {
     const { source } = this.#connections;
     const [delivery] = transfer.deliveries;
     if (!source.deadLetter || !delivery) return false;
-    await this.#session.call("source", async () => source.deadLetter?.(delivery, cause));
+    const isMoved = await this.#session.call("source", async () =>
+      source.deadLetter?.(delivery, cause),
+    );
+    if (isMoved === false) return false;
     transfer.deliveries.shift();
     return true;
   }

@@ -70,9 +70,9 @@ export interface SourceConnection<Delivery extends SourceDelivery = SourceDelive
   acknowledge(deliveries: readonly Delivery[]): Promise<void>;
   /**
    * Moves an unacknowledged message to the source's own dead-letter queue. The bridge uses this if
-   * it has no `deadLetters` target.
+   * it has no `deadLetters` target. Return false to leave the message where it is.
    */
-  deadLetter?(delivery: Delivery, cause: DeadLetterCause): Promise<void>;
+  deadLetter?(delivery: Delivery, cause: DeadLetterCause): Promise<void> | Promise<boolean>;
   /** Returns all unacknowledged messages to the source and disconnects. Safe to call twice. */
   close(): Promise<void>;
 }
