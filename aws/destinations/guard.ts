@@ -69,7 +69,9 @@ async function setBlocked(
 ): Promise<void> {
   if (destination.kind !== "queue") return;
   const { url, arn } = (await addressResolver()).queueOf({ to: "queue", destination });
-  const others = (await readStatements(sqs, url)).filter(({ Sid }) => Sid !== denySends.Sid);
+  const current = await readStatements(sqs, url);
+  const others = current.filter(({ Sid }) => Sid !== denySends.Sid);
+  if (!isBlocked && others.length === current.length) return;
   const statements = isBlocked ? [...others, { ...denySends, Resource: arn }] : others;
   // An empty string removes the policy.
   const Policy =

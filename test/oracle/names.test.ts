@@ -2,7 +2,6 @@ import { describe, expect, test } from "vitest";
 import { getUnsupportedKeyReason } from "../../core/config/schema/concept.ts";
 import { connectorConcept, connectorSchema } from "../../core/config/schema/connector.ts";
 import { isIgnoredKey } from "../../core/config/schema/ignored-keys.ts";
-import { getConsumerAdvisoryName } from "../../core/destination/advisory-topic.ts";
 import { isComposite, splitComposite } from "../../core/destination/composite.ts";
 import {
   type DestinationKind,
@@ -16,26 +15,8 @@ import { getAdvisoryFilter } from "../../core/link/advisory-filter.ts";
 import { getDeadLetterDestination } from "../../core/policy/dead-letters.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { aConnector, aNetwork, parseValidNetwork } from "../core/config/parse.ts";
+import { type NameCase, nameCases, namesFile, selectCases } from "./name-cases.ts";
 import { describeMissingFile, readRecordings, type Scenario } from "./recording.ts";
-
-interface NameCase {
-  readonly id: string;
-  readonly category: string;
-  readonly input: Readonly<Record<string, unknown>>;
-  readonly output: unknown;
-}
-
-const file = "activemq/names.json";
-const cases = readRecordings<NameCase>(file, "cases");
-
-function selectCases(
-  category: string,
-  matches: (input: NameCase["input"]) => boolean = () => true,
-): readonly NameCase[] {
-  return (cases ?? []).filter(
-    (nameCase) => nameCase.category === category && matches(nameCase.input),
-  );
-}
 
 const kinds = {
   queue: "Queue",
@@ -44,8 +25,8 @@ const kinds = {
   "temp-topic": "TempTopic",
 } as const;
 
-describe(`names and defaults match ActiveMQ: ${file}`, () => {
-  if (!cases) test.todo(describeMissingFile(file));
+describe(`names and defaults match ActiveMQ: ${namesFile}`, () => {
+  if (!nameCases) test.todo(describeMissingFile(namesFile));
 
   test.for(selectCases("destination-parsing"))("$id: parses $input", ({ input, output }) => {
     const { name, defaultType } = input as {
@@ -105,13 +86,6 @@ describe(`names and defaults match ActiveMQ: ${file}`, () => {
     },
   );
 
-  test.for(selectCases("advisory-topic", ({ advisory }) => advisory === "Consumer"))(
-    "$id: names the consumer advisory topic for $input",
-    ({ input, output }) => {
-      expect(getConsumerAdvisoryName(toDestination(String(input.dest)))).toBe(output);
-    },
-  );
-
   const isConnectorCase = (input: NameCase["input"]): boolean =>
     input.class === "DiscoveryNetworkConnector";
   test.for(selectCases("connector-default", isConnectorCase))(
@@ -161,22 +135,6 @@ describe(`names and defaults match ActiveMQ: ${file}`, () => {
       );
     },
   );
-
-  const todo = (categories: readonly string[], need: string): void => {
-    for (const category of categories)
-      if (selectCases(category).length > 0)
-        test.todo(`${category}: ${selectCases(category).length} cases need ${need}`);
-  };
-  todo(
-    ["advisory-topic", "advisory-constant", "advisory-live", "bridge-advisory-subscription"],
-    "advisory messages (other than consumers')",
-  );
-  todo(
-    ["bridge-client-id", "bridge-durable-subscription"],
-    "proxy durable subscriptions, which SpanMQ's links do not use",
-  );
-  todo(["temp-destination-name"], "temporary destinations");
-  todo(["message-id-shape"], "ActiveMQ's message id format (SpanMQ uses SQS and SNS ids)");
 });
 
 function expectDefault(attribute: string, recorded: unknown): void {

@@ -33,6 +33,31 @@ export function resourcesContract(name: string, open: OpenWorld) {
       expect(await exists(place)).toBe(false);
     });
 
+    test.for(["queue", "topic"] as const)("tells its own %s from a user's", async (kind) => {
+      const { us, make } = await open();
+      const [own, users] = [
+        { kind, name: "own" },
+        { kind, name: "users" },
+      ];
+      expect(await us.guard.inspect(own)).toBe("missing");
+      await us.resources.make({ make: "destination", destination: own });
+      await make(getResourceEndpoint(us.where, { make: "destination", destination: users }));
+      expect(await us.guard.inspect(own)).toBe("open");
+      expect(await us.guard.inspect(users)).toBe("user-owned");
+    });
+
+    test("blocks and unblocks a queue idempotently", async () => {
+      const { guard, resources } = (await open()).us;
+      const destination = { kind: "queue", name: "idle" } as const;
+      await resources.make({ make: "destination", destination });
+      await guard.blockSends(destination);
+      await guard.blockSends(destination);
+      expect(await guard.inspect(destination)).toBe("blocked");
+      await guard.allowSends(destination);
+      await guard.allowSends(destination);
+      expect(await guard.inspect(destination)).toBe("open");
+    });
+
     test("keeps an existing queue and its messages", async () => {
       const { us, make, drain } = await open();
       const target = { to: "queue", destination: { kind: "queue", name: "orders" } } as const;

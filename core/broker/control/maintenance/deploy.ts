@@ -116,6 +116,8 @@ async function syncDeclaredDestinations(
       owner: "declared",
       madeAt: wasDeclared ? madeAt : now,
       ...(isRemoved && { removal }),
+      // Reconciliation must still unblock a queue that was declared during its removal.
+      ...(stored?.value.inactivity && { inactivity: { phase: "reopened" as const, since: now } }),
     } as const;
     await destinationRows(stateStore).write(key, record, stored);
   }

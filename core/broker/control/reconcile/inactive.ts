@@ -8,7 +8,7 @@ import type { DestinationView } from "../../../routing/view.ts";
 import { canAutoCreate } from "../../auto-create.ts";
 import { getBacklogCounterName } from "../../backlog/queues.ts";
 import { ConflictError } from "../../state/conflict.ts";
-import { destinationRows, discoveryRows } from "../../state/rows.ts";
+import { destinationRows, discoveryRows, groupRows } from "../../state/rows.ts";
 import { deleteDrainRecord } from "../drain/scheduler.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
@@ -65,9 +65,9 @@ export async function collectIfInactive(
   const { phase, since } = inactivity;
   if (phase === "reopened") return keepOpen(context, since);
   if (phase === "deleted") return forgetAt(context, since + queueDeletionMs);
-  // The invocation that began the deletion may still be running.
-  if (phase === "deleting" && now < since + maxHandlerTimeoutMs)
-    return { status: "closed", recheckAt: since + maxHandlerTimeoutMs };
+  // The invocation that began the deletion may still be running, and SQS may still be deleting.
+  const recheckAt = since + maxHandlerTimeoutMs + queueDeletionMs;
+  if (phase === "deleting" && now < recheckAt) return { status: "closed", recheckAt };
   return watchClosed(context, since, isUnused);
 }
 
@@ -226,6 +226,8 @@ async function forgetAt(
   await deleteDrainRecord(stateStore, { to: "queue", destination });
   const discovered = await discoveryRows(stateStore).read(key);
   if (discovered) await discoveryRows(stateStore).delete(key, discovered);
+  const groups = groupRows(stateStore, key);
+  for (const row of await groups.list()) await groups.delete(row.id, row);
   await deleteRecord();
   return { status: "removed" };
 }

@@ -84,6 +84,10 @@ describe("gcInactiveDestinations", () => {
       net.cloud.queues.send(arn, wire);
       net.cloud.queues.blocked.add(arn);
     },
+    "a declaration that was deployed during the removal": async ({ net, runUntil }) => {
+      await runUntil("closed");
+      await net.redeploy("a", pair({}, { queues: ["q"] }));
+    },
     "its policy turned off during the removal": async ({ net, runUntil }) => {
       await runUntil("closed");
       await net.redeploy("a", pair({ gcInactiveDestinations: false }));
