@@ -45,14 +45,29 @@ const projects: Readonly<Record<string, Project>> = {
   e2e: { timeoutMs: 300_000, slow: ["*"] },
 };
 
-/** `--mode fast` and `--mode slow` split the tests between them. Any other mode runs them all. */
+/** Needs Java and Maven, so only `--mode brokers` runs it. */
+const brokers: TestProjectConfiguration = {
+  extends: true,
+  test: {
+    name: "brokers",
+    include: ["test/brokers/*.test.ts"],
+    globalSetup: "test/brokers/setup.entry.ts",
+    testTimeout: 90_000,
+    hookTimeout: 400_000,
+  },
+};
+
+/** `--mode fast` and `--mode slow` split `projects` between them. The default runs them all. */
 export default defineConfig(({ mode }) => ({
   test: {
     maxWorkers: 2,
     taskTitleValueFormatTruncate: 200,
     reporters: ["default", new ClosingLineReporter()],
     env: { AWS_EC2_METADATA_DISABLED: "true", CDK_DISABLE_CLI_TELEMETRY: "true" },
-    projects: Object.entries(projects).map(([name, project]) => configure(name, project, mode)),
+    projects:
+      mode === "brokers"
+        ? [brokers]
+        : Object.entries(projects).map(([name, project]) => configure(name, project, mode)),
   },
 }));
 

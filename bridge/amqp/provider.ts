@@ -5,6 +5,7 @@ import {
   type SourceProvider,
   type TargetProvider,
 } from "../../core/jms-bridge/runner/provider.ts";
+import { parseOptions } from "../parse-options.ts";
 import { AmqpConnection } from "./connection.ts";
 import { loadLogin, loadTlsOptions } from "./credentials.ts";
 import { type AmqpOptions, amqpOptionsSchema, parseBrokerUrl } from "./options.ts";
@@ -22,6 +23,7 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
   const endpoint = parseEndpoint(options);
   return {
     address: endpoint.address,
+    kind: endpoint.kind,
     connect(context) {
       // A broker identifies a durable subscription by the container id and the link name.
       const isDurable = endpoint.destination.kind === "topic" && !!context.subscriptionName;
@@ -40,11 +42,13 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
  */
 export function amqpTarget(options: AmqpOptions): TargetProvider {
   const endpoint = parseEndpoint(options);
+  const sizeLimit = { maxBytes: endpoint.maxMessageBytes ?? Number.POSITIVE_INFINITY };
   return {
     address: endpoint.address,
+    kind: endpoint.kind,
     connect: (context) =>
       connect(endpoint, context, undefined, (connection) =>
-        openTarget(connection, endpoint.destination, options.maxMessageBytes),
+        openTarget(connection, endpoint.destination, sizeLimit),
       ),
   };
 }
@@ -54,15 +58,10 @@ type Endpoint = ReturnType<typeof parseEndpoint>;
 function parseEndpoint(options: AmqpOptions) {
   const { credentials } = options;
   const isGivenInCode = typeof credentials === "function" || "password" in Object(credentials);
-  const { data, error } = amqpOptionsSchema.safeParse(
+  const data = parseOptions(
+    amqpOptionsSchema,
     isGivenInCode ? { ...options, credentials: undefined } : options,
   );
-  if (error) {
-    const problems = error.issues.map(
-      ({ path, message }) => `${path.join(".") || "options"}: ${message}.`,
-    );
-    throw new BridgeConfigurationError(`Invalid AMQP options. ${problems.join(" ")}`);
-  }
   const brokers = [data.url].flat().map(parseBrokerUrl);
   const unencrypted = brokers.find((broker) => !broker.usesTls);
   if (data.tls && unencrypted) {
@@ -73,7 +72,8 @@ function parseEndpoint(options: AmqpOptions) {
   const destination = toDestination(data.destination);
   const urls = brokers.map(({ url }) => url).sort();
   const address = `${urls.join(",")}/${toDestinationKey(destination)}`;
-  return { brokers, destination, address, credentials, tls: data.tls };
+  const kind = destination.kind as "queue" | "topic";
+  return { ...data, brokers, destination, kind, address, credentials };
 }
 
 /** Tries the brokers in order. Each gets an equal share of the time that is left. */

@@ -8,11 +8,17 @@ import { describeFailure, type Failure } from "./errors.ts";
 
 /** How long a broker must keep rejecting a message without a known cause before it is given up. */
 const unexplainedRejectionMs = 10_000;
+const tooLargePattern = /message-size-exceeded|too (large|big)|(bigger|larger) than/i;
+
+/** Shared by all connections of one target. */
+interface SizeLimit {
+  maxBytes: number;
+}
 
 export async function openTarget(
   connection: AmqpConnection,
   destination: Destination,
-  maxMessageBytes = Number.POSITIVE_INFINITY,
+  sizeLimit: SizeLimit,
 ): Promise<TargetConnection> {
   const sender = connection.openSession().open_sender({
     // Without the capability, Artemis creates an unknown address as a topic and drops its messages.
@@ -22,12 +28,12 @@ export async function openTarget(
   await connection.waitForEvent(sender, "sender_open");
   // A broker refuses a link by attaching it without a target. The reason follows.
   if (!sender.target) await connection.waitForFailure();
-  const maxBytes = Math.min(maxMessageBytes, Number(sender.max_message_size) || maxMessageBytes);
-  return new AmqpTarget(connection, sender, destination, maxBytes);
+  return new AmqpTarget(connection, sender, destination, sizeLimit);
 }
 
 interface PendingSend {
   readonly id: string;
+  readonly size: number;
   resolve(result: TargetResult): void;
 }
 
@@ -45,13 +51,17 @@ class AmqpTarget implements TargetConnection {
     connection: AmqpConnection,
     sender: Sender,
     destination: Destination,
-    maxBytes: number,
+    sizeLimit: SizeLimit,
   ) {
     this.deduplicates = connection.isArtemis;
     this.#connection = connection;
     this.#sender = sender;
     this.#destination = destination;
-    this.#maxBytes = maxBytes;
+    const announcedBytes = Number(sender.max_message_size) || Number.POSITIVE_INFINITY;
+    this.#maxBytes = Math.min(sizeLimit.maxBytes, announcedBytes);
+    connection.onFailure(({ message }) => {
+      if (tooLargePattern.test(message)) this.#lowerSizeLimit(sizeLimit);
+    });
     this.#onOutcome("accepted", () => ({ status: "accepted" }));
     this.#onOutcome("rejected", (id, error) => classifyRejection(error) ?? this.#retry(id, error));
     this.#onOutcome("released", () => ({ status: "full", detail: "The broker released it." }));
@@ -83,13 +93,14 @@ class AmqpTarget implements TargetConnection {
       return { status: "rejected", reason: "target-refused", detail };
     }
     if (bytes.length > this.#maxBytes) {
-      const detail = `The message has ${bytes.length} bytes. The limit is ${this.#maxBytes}.`;
+      const detail = `The message has ${bytes.length} bytes. The limit is at most ${this.#maxBytes}.`;
       return { status: "rejected", reason: "too-large", detail };
     }
     // rhea queues the message, in order, until the broker grants credit.
     return this.#connection
       .wait<TargetResult>((resolve) => {
-        this.#pending.set(this.#sender.send(bytes, undefined, 0), { id: message.id, resolve });
+        const delivery = this.#sender.send(bytes, undefined, 0);
+        this.#pending.set(delivery, { id: message.id, size: bytes.length, resolve });
       })
       .catch((error: Error) => ({ status: "failed", detail: error.message }));
   }
@@ -103,6 +114,15 @@ class AmqpTarget implements TargetConnection {
       if (result.status !== "full") this.#firstRejectedAt.delete(pending.id);
       pending.resolve(result);
     });
+  }
+
+  /**
+   * Some brokers disconnect when a message is too large. The largest unanswered message is then
+   * certainly over their limit, so the next connection rejects it instead of sending it again.
+   */
+  #lowerSizeLimit(sizeLimit: SizeLimit): void {
+    const sizes = [...this.#pending.values()].map(({ size }) => size);
+    if (sizes.length > 0) sizeLimit.maxBytes = Math.max(...sizes) - 1;
   }
 
   /** A broker that is shutting down rejects good messages too, but then it disconnects. */
@@ -119,7 +139,7 @@ class AmqpTarget implements TargetConnection {
 /** Both brokers use the condition `failed` for most causes, so the description counts too. */
 function classifyRejection(error: Failure): TargetResult | undefined {
   const detail = describeFailure(error);
-  if (/message-size-exceeded|too (large|big)|bigger than/i.test(detail)) {
+  if (tooLargePattern.test(detail)) {
     return { status: "rejected", reason: "too-large", detail };
   }
   if (/resource-limit-exceeded|is full|memory limit/i.test(detail)) {

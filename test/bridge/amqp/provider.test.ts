@@ -35,8 +35,8 @@ describe("options", () => {
   });
 
   test.for([
-    [{ url: "tcp://host:61616" }, "url: Use the broker's AMQP port"],
-    [{ url: "amqp://host:70000" }, "url: Use the broker's AMQP port"],
+    [{ url: "tcp://host:61616" }, "Use the broker's AMQP port"],
+    [{ url: "amqp://host:70000" }, "Use the broker's AMQP port"],
     [{ url: "amqp://user:hunter2@host" }, /^(?!.*hunter2).*must not contain a user name/],
     [{ destination: "queue://" }, "Use queue://name"],
     [{ tls: {} }, "is not encrypted"],

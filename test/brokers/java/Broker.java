@@ -83,7 +83,7 @@ public class Broker {
       policies.put(new ActiveMQQueue(name), policy);
     }
     broker.setDestinationPolicy(policies);
-    var options = "?transport.transformer=jms";
+    var options = "?transport.transformer=jms&wireFormat.maxFrameSize=2000000";
     broker.addConnector("tcp://127.0.0.1:" + settings.jmsPort());
     broker.addConnector("amqp://127.0.0.1:" + settings.amqpPort() + options);
     broker.addConnector("amqp+ssl://127.0.0.1:" + settings.tlsPort() + options);

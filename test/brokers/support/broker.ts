@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, statfsSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,13 +23,14 @@ export interface Broker {
 interface BrokerOptions {
   /** Queues to declare on Artemis. Other queues are created on first use. */
   readonly queues?: readonly string[];
+  /** Where the journal goes. @default a memory file system, if there is one */
   readonly parentFolder?: string;
   readonly javaFlags?: string[];
 }
 
 /** Starts a persistent broker on loopback. Call `prepareJava` first. */
 export async function startBroker(kind: BrokerKind, options: BrokerOptions = {}): Promise<Broker> {
-  const folder = mkdtempSync(join(options.parentFolder ?? tmpdir(), "spanmq-broker-"));
+  const folder = mkdtempSync(join(options.parentFolder ?? findFastFolder(), "spanmq-broker-"));
   const ports = {
     jmsPort: await findFreePort(),
     amqpPort: await findFreePort(),
@@ -64,4 +65,12 @@ async function findFreePort(): Promise<number> {
     server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
   });
   return isFree ? port : findFreePort();
+}
+
+/** Files in memory outlive a killed broker too, and save one disk sync per message. */
+function findFastFolder(): string {
+  const folder = "/dev/shm";
+  if (!existsSync(folder)) return tmpdir();
+  const { bavail, bsize } = statfsSync(folder);
+  return bavail * bsize > 2 ** 30 ? folder : tmpdir();
 }
