@@ -42,12 +42,22 @@ export function addConnectionOptions(command: Command): void {
 }
 
 export async function openConnection(flags: ConnectionFlags): Promise<Connection> {
+  return connectToBroker(flags, async (options) => {
+    const { connect } = await import("../client/index.ts");
+    return connect({ ...options, onProblem: printProblem });
+  });
+}
+
+/** Calls `connect` for the broker that the flags select, and explains a missing local network. */
+export async function connectToBroker<T>(
+  flags: ConnectionFlags,
+  connect: (options: BrokerOptions) => Promise<T>,
+): Promise<T> {
   const broker = await resolveBroker(flags);
   const port = flags.port ?? defaultPort;
   const environment = flags.local ? { env: await createLocalEnvironment(port, broker.region) } : {};
-  const { connect } = await import("../client/index.ts");
   try {
-    return await connect({ ...broker, ...environment, onProblem: printProblem });
+    return await connect({ ...broker, ...environment });
   } catch (error) {
     if (flags.local && isConnectionRefused(error))
       throw new CliError(

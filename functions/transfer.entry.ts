@@ -1,7 +1,15 @@
 import { randomUUID } from "node:crypto";
+import type { SQSClient } from "@aws-sdk/client-sqs";
 import type { Context } from "aws-lambda";
-import { createParkedQueue, createRetryQueue, createSourceQueue } from "../aws/bridge/queues.ts";
+import {
+  createParkedQueue,
+  createQueueInfo,
+  createRetryQueue,
+  createSourceQueue,
+} from "../aws/bridge/queues.ts";
+import { createRoleCredentials } from "../aws/bridge/role.ts";
 import { createBridgeSender } from "../aws/bridge/sender.ts";
+import { createBridgeStore } from "../aws/bridge/store.ts";
 import { createVerifier, loadSigner, sha256 } from "../aws/crypto/keys.ts";
 import { createDynamoAudit } from "../aws/dynamodb/audit.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
@@ -14,6 +22,7 @@ import {
   createSnsClients,
   createSqsClients,
   createSsmClients,
+  createStsClients,
 } from "../aws/shared/clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
@@ -45,7 +54,11 @@ export async function create(env: Environment) {
   const sqs = createSqsClients(setup)(region);
   const dynamo = createDynamoClients(setup)(region);
   const handlerTimeoutMs = 1_000 * timeoutSeconds;
-  const remoteLimits = getRemoteCallLimits({ handlerTimeoutMs });
+  const sourceUrl = parseQueueArn(source.queueArn).url;
+  const sinks = createPowertoolsSinks(
+    broker ? brokerId(broker.id) : standaloneBrokerId,
+    "spanmq-transfer",
+  );
   const signingIdentity = await loadSigningIdentity(environment, region);
   // Reads the configuration and public keys of the broker that runs this bridge, if there is one.
   // `brainTable` is the name of that broker's state table.
@@ -70,25 +83,22 @@ export async function create(env: Environment) {
     bridge,
     hash: sha256,
     encode: (messages) => encodeBridged(messages, targetKind, signingIdentity),
-    targets: createBridgeSender({
-      target,
-      undelivered,
-      deadLetters: parseQueueArn(environment.deadLettersArn),
-      sqs,
-      targetSqs: createSqsClients(setup, remoteLimits)(target.region),
-      targetSns: createSnsClients(setup, remoteLimits)(target.region),
+    targets: createTargets(environment, sqs),
+    store: createBridgeStore({
+      dynamo,
+      table: environment.auditTable,
+      bridge: bridge.name,
+      onCountsLost: ({ message }) =>
+        sinks.log("warn", "counts-lost", { bridge: bridge.name, why: message }),
     }),
+    queueInfo: createQueueInfo(sqs, environment.detached ? undefined : sourceUrl, undelivered.url),
     // Records each transfer, so that a redelivered message is recognised as a duplicate.
     audit: createDynamoAudit({ dynamo, table: environment.auditTable }),
-    sourceQueue: createSourceQueue(sqs, parseQueueArn(source.queueArn).url),
+    sourceQueue: createSourceQueue(sqs, sourceUrl),
     // The undelivered queue, where messages are parked (stored) while the target is unavailable.
     parked: createParkedQueue(sqs, undelivered.url, parkedVisibilitySeconds),
     // Lets the bridge stop reading its source during such an outage.
-    eventSource: createEventSourceSwitch({
-      lambda: createLambdaClients(setup)(region),
-      functionName: environment.functionName,
-      queueArn: source.queueArn,
-    }),
+    eventSource: createSourceSwitch(environment, region),
     // Delayed requests that the bridge sends to itself, to retry the parked messages.
     orders: createRetryQueue(sqs, parseQueueArn(retryQueueArn).url),
     newAttempt: randomUUID,
@@ -98,13 +108,45 @@ export async function create(env: Environment) {
     redelivery: createRedeliveryScheduler(sqs),
     ordersArn: retryQueueArn,
   };
-  return createTransferHandler(
-    ports,
-    createTransferObserver(
-      createPowertoolsSinks(signingIdentity?.broker ?? standaloneBrokerId, "spanmq-transfer"),
-    ),
-    Date.now,
-  );
+  return createTransferHandler(ports, createTransferObserver(sinks), Date.now);
+}
+
+function createTargets(environment: BridgeEnvironment, sqs: SQSClient): TransferPorts["targets"] {
+  const { setup, targetRole, unmatchedArn, timeoutSeconds } = environment;
+  const target = parseEndpointArn(environment.target.arn);
+  const unmatched = unmatchedArn === undefined ? undefined : parseQueueArn(unmatchedArn);
+  const limits = getRemoteCallLimits({ handlerTimeoutMs: 1_000 * timeoutSeconds });
+  const targetSetup = targetRole
+    ? {
+        ...setup,
+        credentials: createRoleCredentials(
+          createStsClients(setup, limits)(setup.region),
+          targetRole,
+          environment.bridge.name,
+        ),
+      }
+    : setup;
+  return createBridgeSender({
+    target,
+    undelivered: parseQueueArn(environment.undeliveredArn),
+    deadLetters: parseQueueArn(environment.deadLettersArn),
+    unmatched: unmatched && {
+      queue: unmatched,
+      sqs: createSqsClients(setup, limits)(unmatched.region),
+    },
+    sqs,
+    targetSqs: createSqsClients(targetSetup, limits)(target.region),
+    targetSns: createSnsClients(targetSetup, limits)(target.region),
+  });
+}
+
+function createSourceSwitch(
+  { setup, functionName, source, detached }: BridgeEnvironment,
+  region: string,
+): TransferPorts["eventSource"] {
+  if (detached) return { turn: async () => true };
+  const lambda = createLambdaClients(setup)(region);
+  return createEventSourceSwitch({ lambda, functionName, queueArn: source.queueArn });
 }
 
 /** Loads the identity with which a broker's bridge signs its messages. */

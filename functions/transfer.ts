@@ -2,13 +2,18 @@ import middy from "@middy/core";
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from "aws-lambda";
 import * as z from "zod";
 import { fromLambdaRecord } from "../aws/lambda/event-records.ts";
+import {
+  type BridgeStatus,
+  type ManagementRequest,
+  manageBridge,
+} from "../core/jms-bridge/management/commands.ts";
 import type { BridgePorts } from "../core/jms-bridge/ports.ts";
 import { retryTarget } from "../core/jms-bridge/retry.ts";
 import { transferBatch } from "../core/jms-bridge/transfer.ts";
 import type { ConsumedContext } from "../core/message/decode/decode.ts";
 import type { HeaderEncoding } from "../core/message/wire/text.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
-import { jsonText } from "./environment/parse.ts";
+import { jsonText, parseOrThrow } from "./environment/parse.ts";
 import { buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
 import { getTimeReserveMs } from "./shared/time-reserve.ts";
 import type { TransferObserver } from "./telemetry/bridge.ts";
@@ -29,6 +34,9 @@ export interface TransferPorts extends Omit<BridgePorts, "source" | "topicEncodi
   readonly ordersArn: string;
 }
 
+const managementSchema = z.object({
+  command: z.enum(["status", "start", "stop", "pause", "resume"]),
+});
 const retryRequestSchema = jsonText.pipe(z.object({ attempt: z.string() }));
 
 /**
@@ -36,26 +44,62 @@ const retryRequestSchema = jsonText.pipe(z.object({ attempt: z.string() }));
  *
  * A batch holds either source messages or retry requests. The bridge sends itself a retry request
  * when the target is unavailable, and parks the unsent messages in its undelivered queue. The
- * request makes it try them again later.
+ * request makes it try them again later. Any other event is a request from the admin API.
  */
 export function createTransferHandler(
   ports: TransferPorts,
   observer: TransferObserver,
   clock: () => number,
 ) {
-  return middy<SQSEvent, SQSBatchResponse>().handler(async (event, context: Context) => {
-    const bridgePorts: BridgePorts = {
-      ...ports,
-      source: await ports.loadSourceContext(),
-      topicEncoding: await ports.loadTopicEncoding?.(),
-    };
-    const isRetryBatch = event.Records[0]?.eventSourceARN === ports.ordersArn;
-    const hasTimeLeft = () => context.getRemainingTimeInMillis() > getTimeReserveMs(ports);
-    const retries = isRetryBatch
-      ? await processRetryRequests(bridgePorts, event.Records, observer, clock, hasTimeLeft)
-      : await transferRecords(bridgePorts, event.Records, observer, clock());
-    return buildBatchResponse(ports.redelivery, event, retries);
-  });
+  return middy<SQSEvent | ManagementRequest, SQSBatchResponse | BridgeStatus>().handler(
+    async (event, context: Context) => {
+      if ("Records" in event) return handleBatch(ports, observer, clock, event, context);
+      const request = parseOrThrow(managementSchema, event, "invalid request for a JMS bridge");
+      const status = await manageBridge(ports, request, clock);
+      if (request.command !== "status") observer.commanded(request.command, status);
+      return status;
+    },
+  );
+}
+
+async function handleBatch(
+  ports: TransferPorts,
+  observer: TransferObserver,
+  clock: () => number,
+  event: SQSEvent,
+  context: Context,
+): Promise<SQSBatchResponse> {
+  const bridgePorts: BridgePorts = {
+    ...ports,
+    store: observeFailures(ports, observer),
+    source: await ports.loadSourceContext(),
+    topicEncoding: await ports.loadTopicEncoding?.(),
+  };
+  const isRetryBatch = event.Records[0]?.eventSourceARN === ports.ordersArn;
+  const hasTimeLeft = () => context.getRemainingTimeInMillis() > getTimeReserveMs(ports);
+  const retries = isRetryBatch
+    ? await processRetryRequests(bridgePorts, event.Records, observer, clock, hasTimeLeft)
+    : await transferRecords(bridgePorts, event.Records, observer, clock(), hasTimeLeft);
+  return buildBatchResponse(ports.redelivery, event, retries);
+}
+
+/** Wraps the store, to report the update with which the bridge enters the `failed` state. */
+function observeFailures(
+  { store, bridge }: TransferPorts,
+  observer: TransferObserver,
+): BridgePorts["store"] {
+  return {
+    ...store,
+    async update(change) {
+      let hadFailed = false;
+      const record = await store.update((stored) => {
+        hadFailed = stored.state.phase === "failed";
+        return change(stored);
+      });
+      if (!hadFailed && record.state.phase === "failed") observer.failed(bridge.name, record.state);
+      return record;
+    },
+  };
 }
 
 async function transferRecords(
@@ -63,12 +107,13 @@ async function transferRecords(
   records: readonly SQSRecord[],
   observer: TransferObserver,
   now: number,
+  hasTimeLeft: () => boolean,
 ): Promise<readonly RecordRetry[]> {
   const received = records.map((record) => ({
     ...fromLambdaRecord(record),
     receipt: record.receiptHandle,
   }));
-  const outcomes = await transferBatch(ports, received, now);
+  const outcomes = await transferBatch(ports, received, now, hasTimeLeft);
   observer.transferred(ports.bridge.name, outcomes);
   // `again` is the redelivery delay. It is absent if the record needs no redelivery.
   return outcomes.flatMap(({ ref, again: seconds }) =>

@@ -29,7 +29,8 @@ export async function startStack(
   const { functions, endpoints } = aws;
   const { name: stackName, region } = stack;
   const clients = aws.clientsFor(region);
-  const environment = environmentFor(endpoints, region);
+  // Roles are not emulated. A function that assumes one must fail here instead of calling AWS.
+  const environment = { ...environmentFor(endpoints, region), AWS_ENDPOINT_URL_STS: endpoints.ssm };
   const context: StackContext = {
     stackName,
     region,

@@ -35,7 +35,11 @@ async function createStandIn({ sns, sqs }: Clients, isTopic: boolean, name: stri
 
 /** Lists the queues and topics that brokers and bridges name by ARN, each once. */
 export function listExternalArns({ brokers, jmsBridges }: Network): string[] {
-  const arns = jmsBridges.flatMap(({ source, target }) => [source.arn, target.arn]);
+  const arns = jmsBridges.flatMap(({ source, target, unmatched }) => [
+    source.arn,
+    target.arn,
+    typeof unmatched === "object" ? unmatched.arn : undefined,
+  ]);
   arns.push(...brokers.flatMap(({ existing = [] }) => existing.map(({ arn }) => arn)));
   return [...new Set(arns.filter((arn) => arn !== undefined))];
 }
@@ -55,6 +59,9 @@ export function useLocalAccount(network: Network): Network {
       ...bridge,
       source: toLocalEnd(bridge.source),
       target: toLocalEnd(bridge.target),
+      ...(typeof bridge.unmatched === "object" && {
+        unmatched: { arn: toLocalArn(bridge.unmatched.arn) },
+      }),
     })),
   };
 }
@@ -74,6 +81,7 @@ function assertDistinctLocally(arns: readonly string[]): void {
   }
 }
 
+/** Also drops the end's key and role, which the emulators do not have. */
 function toLocalEnd(end: BridgeEnd): BridgeEnd {
   return end.arn === undefined ? end : { arn: toLocalArn(end.arn) };
 }

@@ -1,5 +1,14 @@
-import type { SQSClient } from "@aws-sdk/client-sqs";
-import type { ParkedQueue, RetryQueue, SourceQueue } from "../../core/jms-bridge/ports.ts";
+import {
+  GetQueueAttributesCommand,
+  type QueueAttributeName,
+  type SQSClient,
+} from "@aws-sdk/client-sqs";
+import type {
+  ParkedQueue,
+  QueueInfo,
+  RetryQueue,
+  SourceQueue,
+} from "../../core/jms-bridge/ports.ts";
 import { chunk, maxBatchEntries } from "../shared/batches.ts";
 import { sendToQueue } from "../shared/send.ts";
 import { deleteBatch, receiveBacklog } from "../sqs/messages.ts";
@@ -52,6 +61,41 @@ export function createRetryQueue(sqs: SQSClient, url: string): RetryQueue {
       );
     },
   };
+}
+
+/** @param sourceUrl Undefined if the bridge no longer reads its source. */
+export function createQueueInfo(
+  sqs: SQSClient,
+  sourceUrl: string | undefined,
+  undeliveredUrl: string,
+): QueueInfo {
+  return {
+    countWaiting: async () =>
+      sourceUrl === undefined ? 0 : countMessages(sqs, sourceUrl).catch(() => null),
+    countParked: () => countMessages(sqs, undeliveredUrl).catch(() => null),
+    readMaxReceiveCount: async () =>
+      sourceUrl === undefined ? 0 : readMaxReceiveCount(sqs, sourceUrl).catch(() => 0),
+  };
+}
+
+async function countMessages(sqs: SQSClient, url: string): Promise<number> {
+  const names: QueueAttributeName[] = [
+    "ApproximateNumberOfMessages",
+    "ApproximateNumberOfMessagesNotVisible",
+    "ApproximateNumberOfMessagesDelayed",
+  ];
+  const { Attributes = {} } = await sqs.send(
+    new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: names }),
+  );
+  return names.reduce((sum, name) => sum + Number(Attributes[name] ?? 0), 0);
+}
+
+async function readMaxReceiveCount(sqs: SQSClient, url: string): Promise<number> {
+  const { Attributes = {} } = await sqs.send(
+    new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: ["RedrivePolicy"] }),
+  );
+  const { RedrivePolicy: policy } = Attributes;
+  return policy ? Number(JSON.parse(policy).maxReceiveCount) : Number.POSITIVE_INFINITY;
 }
 
 /** Returns, for each receipt handle, whether SQS confirmed the deletion. Never throws. */

@@ -1,5 +1,6 @@
 import { GetTopicAttributesCommand, type SNSClient } from "@aws-sdk/client-sns";
 import { GetQueueAttributesCommand, type SQSClient } from "@aws-sdk/client-sqs";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import type { BridgePlan, BridgeSender, BridgeSendRequest } from "../../core/jms-bridge/ports.ts";
 import { withoutReason } from "../../core/message/dead-letter.ts";
 import type { SendResult } from "../../core/ports/send.ts";
@@ -13,6 +14,8 @@ export interface BridgeSenderOptions {
   /** Where messages are parked while the target is unavailable. */
   readonly undelivered: QueueEndpoint;
   readonly deadLetters: QueueEndpoint;
+  /** The queue for messages that do not match the selector, and the client for its region. */
+  readonly unmatched?: { readonly queue: QueueEndpoint; readonly sqs: SQSClient } | undefined;
   /** The client for the bridge's region. */
   readonly sqs: SQSClient;
   /**
@@ -23,7 +26,7 @@ export interface BridgeSenderOptions {
   readonly targetSns: SNSClient;
 }
 
-/** Sends a JMS bridge's messages to its target, its undelivered queue or its dead-letter queue. */
+/** Sends a JMS bridge's messages to its target, or to one of the queues that take the rest. */
 export function createBridgeSender(options: BridgeSenderOptions): BridgeSender {
   return {
     sendBatch: (requests) =>
@@ -51,10 +54,15 @@ function sendMessages(
   switch (to) {
     case "target":
       return target.service === "sns"
-        ? publishToTopic(targetSns, target.arn, messages)
-        : sendToQueue(targetSqs, target.url, messages);
+        ? publishToTopic(targetSns, target.arn, requests)
+        : sendToQueue(targetSqs, target.url, requests);
     case "undelivered":
       return sendToQueue(sqs, undelivered.url, messages);
+    case "unmatched": {
+      // A claim from before a deployment can name a queue that the bridge no longer has.
+      const { queue, sqs: client } = options.unmatched ?? { queue: deadLetters, sqs };
+      return sendToQueue(client, queue.url, isFifoName(queue.arn) ? requests : messages);
+    }
     case "dead-letters":
       return sendToQueue(sqs, deadLetters.url, messages.map(fitDeadLetter));
   }

@@ -4,6 +4,7 @@ import { LambdaClient } from "@aws-sdk/client-lambda";
 import { SNSClient } from "@aws-sdk/client-sns";
 import { SQSClient } from "@aws-sdk/client-sqs";
 import { SSMClient } from "@aws-sdk/client-ssm";
+import { STSClient } from "@aws-sdk/client-sts";
 import { createCallQueue } from "./call-queue.ts";
 import {
   type ConnectionPool,
@@ -84,6 +85,13 @@ export function createLambdaClients(
   limits = localCallLimits,
 ): RegionalClients<LambdaClient> {
   return createRegionalClients(setup, "lambda", limits, (config) => new LambdaClient(config));
+}
+
+export function createStsClients(
+  setup: AwsSetup,
+  limits = localCallLimits,
+): RegionalClients<STSClient> {
+  return createRegionalClients(setup, "sts", limits, (config) => new STSClient(config));
 }
 
 type Config = ReturnType<typeof buildConfig>;

@@ -7,7 +7,7 @@ export interface AwsSetup {
   readonly credentials?: AwsCredentials;
 }
 
-const services = ["sqs", "sns", "dynamodb", "ssm", "lambda"] as const;
+const services = ["sqs", "sns", "dynamodb", "ssm", "lambda", "sts"] as const;
 export type AwsService = (typeof services)[number];
 
 interface AccessKeys {

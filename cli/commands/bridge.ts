@@ -1,6 +1,8 @@
 import type { Command } from "commander";
+import { addBridgeManagementCommands } from "./bridge-manage.ts";
 
 /** Adds the `bridge` group of commands. */
 export function addBridgeCommand(program: Command): void {
-  program.command("bridge").description("run and manage JMS bridges");
+  const bridge = program.command("bridge").description("run and manage JMS bridges");
+  addBridgeManagementCommands(bridge);
 }

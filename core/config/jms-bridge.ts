@@ -1,4 +1,5 @@
 import { type Destination, toDestination, toDestinationKey } from "../destination/destination.ts";
+import { getLaneName, isFifoName } from "../destination/fifo.ts";
 import { type BrokerId, brokerId } from "../ids.ts";
 import type { DeclaredConsumer } from "./declared-consumer.ts";
 import type { JmsBridgeFile, NetworkFile } from "./schema/network.ts";
@@ -6,7 +7,13 @@ import type { JmsBridgeFile, NetworkFile } from "./schema/network.ts";
 /** A bridge's source or target: a broker's destination, or an existing queue or topic. */
 export type BridgeEnd =
   | { readonly broker: BrokerId; readonly destination: Destination; readonly arn?: never }
-  | { readonly arn: string; readonly broker?: never; readonly destination?: never };
+  | ArnEnd;
+
+interface ArnEnd extends Pick<EndFile, "encryptionKey" | "roleArn" | "externalId"> {
+  readonly arn: string;
+  readonly broker?: never;
+  readonly destination?: never;
+}
 
 /** A JMS bridge with its defaults filled in. */
 export interface JmsBridgeConfig
@@ -26,6 +33,12 @@ export interface JmsBridgeConfig
   readonly batchWindow: number;
   /** Name of the durable subscription to a topic. */
   readonly subscription: string;
+  // The remaining keys are absent at their defaults, which keeps the configuration's hash.
+  readonly maxRetries?: number;
+  readonly selector?: string;
+  readonly unmatched?: NonNullable<JmsBridgeFile["unmatched"]>;
+  readonly durable?: false;
+  readonly removed?: true;
 }
 
 /**
@@ -37,14 +50,33 @@ export function expandJmsBridges({ brokers, jmsBridges }: NetworkFile): readonly
     name: bridge.name,
     qualityOfServiceMode: bridge.qualityOfServiceMode,
     maxBatchSize: bridge.maxBatchSize,
-    failureRetryInterval: bridge.failureRetryInterval,
+    ...resolveRetries(bridge),
     addMessageIDInHeader: bridge.addMessageIDInHeader,
     owner: brokerId(findBridgeOwner(bridge.source, brokers) ?? ""),
     source: expandEnd(bridge.source),
     target: expandEnd(bridge.target),
     batchWindow: getBatchWindowSeconds(bridge.maxBatchSize, bridge.maxBatchTime),
     subscription: getSubscriptionName(bridge),
+    ...(bridge.selector?.trim() && { selector: bridge.selector }),
+    ...(bridge.unmatched && { unmatched: bridge.unmatched }),
+    ...(bridge.durable === false && { durable: false }),
+    ...(bridge.removed && { removed: true }),
   }));
+}
+
+const defaultRetryIntervalMs = 5_000;
+
+/** An interval of -1 means no retries. The default interval still applies to a full target. */
+export function resolveRetries({
+  failureRetryInterval = defaultRetryIntervalMs,
+  maxRetries = -1,
+}: Partial<Pick<JmsBridgeFile, "failureRetryInterval" | "maxRetries">>): Pick<
+  JmsBridgeConfig,
+  "failureRetryInterval" | "maxRetries"
+> {
+  if (failureRetryInterval === -1)
+    return { failureRetryInterval: defaultRetryIntervalMs, maxRetries: 0 };
+  return { failureRetryInterval, ...(maxRetries !== -1 && { maxRetries }) };
 }
 
 function getSubscriptionName({ name, clientID, subscriptionName }: JmsBridgeFile): string {
@@ -62,10 +94,10 @@ function getBatchWindowSeconds(maxBatchSize: number, maxBatchTimeMs: number): nu
 
 type EndFile = JmsBridgeFile["source"];
 
-function expandEnd({ broker, destination = "", arn }: EndFile): BridgeEnd {
+function expandEnd({ broker, destination = "", arn, ...access }: EndFile): BridgeEnd {
   return arn === undefined
     ? { broker: brokerId(broker ?? ""), destination: toDestination(destination) }
-    : { arn };
+    : { arn, ...access };
 }
 
 /** True if the source is a topic. The bridge then subscribes its own queue to it. */
@@ -73,6 +105,22 @@ export function readsTopic({ source }: Pick<JmsBridgeConfig, "source">): boolean
   return source.arn === undefined
     ? source.destination.kind === "topic"
     : source.arn.split(":")[2] === "sns";
+}
+
+export function isFifoEnd(end: BridgeEnd): boolean {
+  return isFifoName(end.arn ?? end.destination.name);
+}
+
+/**
+ * Returns the logical name of the queue that holds messages for this bridge alone, if it has one.
+ * That is a topic's subscription queue, or the private queue to which a broker routes the queue
+ * messages that match the bridge's selector.
+ */
+export function getBridgeInputQueue(bridge: JmsBridgeConfig): string | undefined {
+  const { name, source, selector, subscription } = bridge;
+  if (readsTopic(bridge)) return getLaneName(subscription, isFifoEnd(source));
+  if (selector === undefined || source.arn !== undefined) return undefined;
+  return getLaneName(`bridge.${name}.selected`, isFifoEnd(source));
 }
 
 /**
@@ -93,15 +141,19 @@ export function listBridgeConsumers(
   bridges: readonly JmsBridgeConfig[],
   broker: string,
 ): readonly DeclaredConsumer[] {
-  return bridges.flatMap(({ source, subscription: subscriptionName }) => {
-    if (source.broker !== broker) return [];
-    const durable =
-      source.destination.kind === "topic"
-        ? { durable: { clientID: "bridge", subscriptionName } }
-        : {};
-    return [
-      { destination: toDestinationKey(source.destination), count: 1, priority: 0, ...durable },
-    ];
+  return bridges.flatMap((bridge) => {
+    const { source, selector, subscription: subscriptionName } = bridge;
+    if (source.broker !== broker || bridge.removed) return [];
+    const isDurable = readsTopic(bridge) && bridge.durable !== false;
+    const ownQueue = readsTopic(bridge) ? undefined : getBridgeInputQueue(bridge);
+    return {
+      destination: toDestinationKey(source.destination),
+      count: 1,
+      priority: 0,
+      ...(isDurable && { durable: { clientID: "bridge", subscriptionName } }),
+      ...(selector !== undefined && { selector }),
+      ...(ownQueue !== undefined && { ownQueue }),
+    };
   });
 }
 

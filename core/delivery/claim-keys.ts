@@ -19,12 +19,18 @@ import type { ClaimKey } from "./claim.ts";
  * it is not a duplicate either.
  */
 export function getArrivalKey(
-  message: Pick<Message, "id" | "burial" | "brokerPath">,
+  message: Pick<Message, "id" | "burial" | "brokerPath" | "bridgeTrail">,
   sourceKind: "ingress" | "inbound" | "feed",
   destination: Destination,
   link?: LinkId,
 ): ClaimKey {
-  const parts: string[] = [sourceKind, toDestinationKey(destination)];
+  // A JMS bridge that runs beside a link keeps the broker path. Its copy duplicates the link's.
+  const isBesideLink =
+    sourceKind === "ingress" &&
+    destination.kind === "topic" &&
+    message.bridgeTrail !== undefined &&
+    message.brokerPath.length > 0;
+  const parts: string[] = [isBesideLink ? "inbound" : sourceKind, toDestinationKey(destination)];
   if (destination.kind !== "topic") parts.push(message.brokerPath.join(">"));
   else if (sourceKind === "feed" && link !== undefined) parts.push(link);
   return [...parts, getDeduplicationId(message)].join("|");
@@ -62,10 +68,10 @@ export function getOnceKey(scope: string, id: Message["id"]): ClaimKey {
   return `once|${scope}|${id}`;
 }
 
-/** Returns a JMS bridge's claim key for a source message, a parked message or its breaker. */
+/** Returns a JMS bridge's key for a message, its breaker, its state or a row of its counters. */
 export function getBridgeKey(
   bridge: string,
-  kind: "source" | "parked" | "breaker",
+  kind: "source" | "parked" | "breaker" | "state" | "counters",
   id = "",
 ): ClaimKey {
   return `bridge|${bridge}|${kind}|${id}`;

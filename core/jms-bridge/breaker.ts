@@ -63,11 +63,15 @@ export async function openBreaker(
  *
  * Crash window: after a crash between the steps, the redelivered request repeats both.
  */
-export async function closeBreaker(
-  { bridge, audit, eventSource }: BreakerPorts,
+export async function closeBreaker(ports: BreakerPorts, request: RetryRequest): Promise<boolean> {
+  return (await ports.eventSource.turn("on")) && releaseBreaker(ports, request);
+}
+
+/** Returns true once the request does not hold the breaker, even if it never did. */
+export async function releaseBreaker(
+  { bridge, audit }: BreakerPorts,
   { attempt }: RetryRequest,
 ): Promise<boolean> {
-  if (!(await eventSource.turn("on"))) return false;
   const [result] = await audit.release([{ key: getBridgeKey(bridge.name, "breaker"), attempt }]);
   return result === "released";
 }

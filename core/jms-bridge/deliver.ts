@@ -7,10 +7,14 @@ import {
 } from "../delivery/quality-of-service.ts";
 import { hasTargetFailed, type Rejection } from "../delivery/rejection.ts";
 import { withDeadLetterReason } from "../message/dead-letter.ts";
+import { getMessageGroup, getSharedQueueGroup } from "../message/group.ts";
 import type { WireMessage } from "../message/message.ts";
 import { toPublication } from "../message/publication.ts";
+import { toWireMessage } from "../message/wire/transport-fields.ts";
 import type { BacklogRecord } from "../ports/queues.ts";
-import type { SendResult } from "../ports/send.ts";
+import type { FifoOrdering, SendResult } from "../ports/send.ts";
+import type { TargetFailure } from "./management/record.ts";
+import { readBridgedHeader } from "./message.ts";
 import type { BridgePlan, BridgePorts, BridgeSendRequest, SourceQueue } from "./ports.ts";
 
 /** One SQS record that a JMS bridge is transferring. */
@@ -23,7 +27,7 @@ export interface BridgeDelivery extends Delivery<BridgePlan> {
   /** How many attributes did not fit beside the `SpanMQ` attribute of `wire`. */
   readonly attributeOverflow?: number;
   readonly deadLetterReason?: {
-    readonly reason: "undecodable" | "too-large" | "target-refused";
+    readonly reason: "undecodable" | "too-large" | "target-refused" | "echo" | "unmatched";
     readonly why: string;
   };
 }
@@ -39,8 +43,8 @@ export interface BridgeDeliveryOptions
 
 export interface BridgeDeliveryResults {
   readonly results: readonly QosResult<BridgePlan, BridgeDelivery>[];
-  /** True if sends to the target failed and none succeeded. Oversized messages do not count. */
-  readonly targetFailed: boolean;
+  /** The results of the sends to the target itself. */
+  readonly targetResults: readonly SendResult[];
 }
 
 /**
@@ -72,15 +76,43 @@ export async function deliverToTarget(
     remove: (batch) => options.from.remove(batch.map(({ record }) => record)),
   };
   const results = await deliverWithQos(options.mode, strategy, deliveries, now);
-  return { results, targetFailed: hasTargetFailed(targetResults) };
+  return { results, targetResults };
 }
 
-function toSendRequest(
-  { plan, wire, record, deadLetterReason }: BridgeDelivery,
-  { bridge, topicEncoding }: BridgePorts,
-): BridgeSendRequest {
-  if (plan === "target" && topicEncoding)
-    return { to: plan, wire: toPublication(wire, topicEncoding) };
+/** Returns the reason if sends failed and none succeeded. Oversized messages do not count. */
+export function findTargetFailure(results: readonly SendResult[]): TargetFailure | undefined {
+  if (!hasTargetFailed(results)) return undefined;
+  const failures = results.flatMap((result): TargetFailure[] => {
+    if (result.status === "accepted") return [];
+    const kind = result.status === "refused" ? failureKindByCause[result.cause] : "unavailable";
+    return [{ kind, why: result.why }];
+  });
+  return failures.find(({ kind }) => kind !== "invalid") ?? failures[0];
+}
+
+const failureKindByCause = {
+  missing: "unavailable",
+  denied: "unavailable",
+  unreached: "unavailable",
+  throttled: "full",
+  "too-large": "invalid",
+  other: "invalid",
+} as const;
+
+function toSendRequest(delivery: BridgeDelivery, ports: BridgePorts): BridgeSendRequest {
+  const { plan, wire, record, deadLetterReason, key } = delivery;
+  const { bridge, topicEncoding, hash } = ports;
+  if (plan === "target") {
+    return {
+      to: plan,
+      wire: topicEncoding ? toPublication(wire, topicEncoding) : wire,
+      ...(bridge.fifoTarget && { order: getTargetOrdering(delivery, ports) }),
+    };
+  }
+  if (plan === "unmatched") {
+    const order = { group: record.group ?? bridge.name, deduplicationId: hash(key) };
+    return { to: plan, wire: toWireMessage(record), order };
+  }
   if (plan !== "dead-letters") return { to: plan, wire };
   // A handler that resumes a crashed one's work knows where to send the message, but not why.
   const { reason, why } = deadLetterReason ?? {
@@ -90,6 +122,19 @@ function toSendRequest(
   return {
     to: plan,
     wire: withDeadLetterReason(record, { reason, why, destination: `bridge ${bridge.name}` }),
+  };
+}
+
+/** A parked copy gets the same deduplication id, so AWS drops it if the first send arrived. */
+function getTargetOrdering(
+  { wire, record }: BridgeDelivery,
+  { bridge, hash }: BridgePorts,
+): FifoOrdering {
+  const { id = record.id, groupId = record.group ?? "" } = readBridgedHeader(wire);
+  const getGroup = bridge.fifoTarget === "shared" ? getSharedQueueGroup : getMessageGroup;
+  return {
+    group: getGroup({ destination: bridge.target, groupId }, hash),
+    deduplicationId: hash(id),
   };
 }
 

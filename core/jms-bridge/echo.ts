@@ -10,6 +10,8 @@ export interface BridgeRoute {
   /** An ARN, a result of `getBrokerEndId`, or a provider's address without credentials. */
   readonly sourceId: string;
   readonly targetId: string;
+  /** The source's network, if the source is a broker's destination. */
+  readonly network?: string | undefined;
 }
 
 /** Properties of any typed kind, so that the rules also apply to a provider's messages. */
@@ -17,7 +19,8 @@ export type TypedProperties = Readonly<
   Record<string, { readonly type: string; readonly value?: unknown }>
 >;
 
-type Trailed = Pick<Message, "bridgeTrail" | "burial">;
+type Trailed = Pick<Message, "bridgeTrail" | "burial"> &
+  Partial<Pick<Message, "destination" | "brokerPath">>;
 type Portable = Pick<Message, "bridgeTrail"> & {
   readonly id?: string | undefined;
   readonly properties: TypedProperties;
@@ -44,13 +47,13 @@ export function findEchoAction(
 }
 
 export function isEcho(message: Trailed, route: BridgeRoute, hash: Hash): boolean {
-  const trail = readTrail(message, route, hash);
+  const trail = listVisited(message, route, hash);
   return [route.sourceId, route.targetId].some((id) => trail.includes(toTrailMark(id, hash)));
 }
 
 /** Returns the trail that a message has after crossing a bridge. */
 export function extendTrail(message: Trailed, route: BridgeRoute, hash: Hash): readonly string[] {
-  const marks = [...readTrail(message, route, hash), toTrailMark(route.sourceId, hash)];
+  const marks = [...listVisited(message, route, hash), toTrailMark(route.sourceId, hash)];
   const validAt = isPlainQueue(route.targetId)
     ? [validAtPrefix + toTrailMark(route.targetId, hash)]
     : [];
@@ -62,7 +65,19 @@ export function getBrokerEndId(network: string, broker: string, destination: Des
   return `spanmq:${network}/${broker}/${toDestinationKey(destination)}`;
 }
 
-export function toTrailMark(endId: string, hash: Hash): string {
+/** True if a bridge has already taken the message from its current destination at this broker. */
+export function wasBridgedFrom(
+  message: Message,
+  network: string,
+  broker: string,
+  hash: Hash,
+): boolean {
+  if (!message.bridgeTrail) return false;
+  const endId = getBrokerEndId(network, broker, message.destination);
+  return readTrail(message, endId, hash).includes(toTrailMark(endId, hash));
+}
+
+function toTrailMark(endId: string, hash: Hash): string {
   return hash(endId).slice(0, 12);
 }
 
@@ -89,9 +104,23 @@ export function importTrail<M extends Portable>(message: M): M & Trailed {
   return { ...message, properties, bridgeTrail: marks.split(",") };
 }
 
+/** A topic message has also been delivered at every broker that forwarded it to the source. */
+function listVisited(
+  message: Trailed,
+  { sourceId, network }: BridgeRoute,
+  hash: Hash,
+): readonly string[] {
+  const { destination, brokerPath = [], burial: deadLetterId } = message;
+  const trail = readTrail(message, sourceId, hash);
+  if (network === undefined || destination?.kind !== "topic" || deadLetterId !== undefined)
+    return trail;
+  const endIds = brokerPath.map((broker) => getBrokerEndId(network, broker, destination));
+  return [...trail, ...endIds.map((id) => toTrailMark(id, hash))];
+}
+
 function readTrail(
   { bridgeTrail = [], burial: deadLetterId }: Trailed,
-  { sourceId }: BridgeRoute,
+  sourceId: string,
   hash: Hash,
 ): readonly string[] {
   // Sending a dead letter back to where it came from is deliberate.

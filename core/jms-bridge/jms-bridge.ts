@@ -17,4 +17,23 @@ export interface JmsBridge {
   readonly target: Destination;
   /** Without it, the bridge does not detect loops. */
   readonly route?: BridgeRoute | undefined;
+  /** Failed retries before the bridge stops itself. @default -1, no limit */
+  readonly maxRetries?: number | undefined;
+  /** Absent if the source is a broker's queue, because the broker then applies the selector. */
+  readonly selector?: string | undefined;
+  /** Where messages that do not match the selector go. @default "discard" */
+  readonly unmatched?: "queue" | "dead-letter" | "discard" | undefined;
+  /** False discards topic messages that were published while the bridge was stopped. */
+  readonly durable?: boolean | undefined;
+  readonly removed?: boolean | undefined;
+  /**
+   * Set if the bridge sends to a FIFO queue or topic. `shared` is a broker's FIFO ingress queue,
+   * which serves all of that broker's FIFO destinations.
+   */
+  readonly fifoTarget?: "dedicated" | "shared" | undefined;
+  /**
+   * True if a link carries the same topic to the target's broker. The bridged copy then keeps its
+   * id and broker path, so that this broker drops whichever copy arrives second.
+   */
+  readonly parallelsLink?: boolean | undefined;
 }

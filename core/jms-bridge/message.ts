@@ -49,13 +49,12 @@ export function createBridgedId(bridgeName: string, sourceMessageId: string, has
   return hash(JSON.stringify(["bridge", bridgeName, sourceMessageId])).slice(0, 32);
 }
 
-/**
- * Reads the id that the bridge gave a parked message (one stored until the target recovers).
- * Duplicates have the same id.
- */
-export function getBridgedId({ attributes }: WireMessage): string | undefined {
+/** Reads the id and group of a message that the bridge encoded. Duplicates have the same id. */
+export function readBridgedHeader({
+  attributes,
+}: WireMessage): Partial<Pick<Message, "id" | "groupId">> {
   const header = parseHeader(readTextAttribute(attributes, headerAttribute) ?? "");
-  return "fault" in header ? undefined : header.id;
+  return "fault" in header ? {} : header;
 }
 
 /**

@@ -13,16 +13,32 @@ export interface TransferOutcome {
    * - `handed-over`: the target accepted it.
    * - `parked`: stored in the undelivered queue until the target recovers.
    * - `given-back`: left for SQS to redeliver.
+   * - `diverted`: sent to the queue for messages that do not match the selector.
    * - `lost`: AT_MOST_ONCE deleted it, and the send then failed or is in doubt.
    */
-  readonly verdict: "handed-over" | "parked" | "dead-lettered" | "dropped" | "given-back" | "lost";
+  readonly verdict:
+    | "handed-over"
+    | "parked"
+    | "dead-lettered"
+    | "dropped"
+    | "given-back"
+    | "diverted"
+    | "lost";
   /**
    * `in-progress`: another handler may be sending the message. `target-refused`: the send certainly
-   * failed. `target-silent`: it may have succeeded, as after a timeout.
+   * failed. `target-silent`: it may have succeeded, as after a timeout. `not-subscribed`: it was
+   * published while a non-durable bridge was stopped. `behind-group`: an earlier message of its
+   * FIFO group was not delivered.
    */
   readonly reason?:
     | "duplicate"
     | "in-progress"
+    | "echo"
+    | "unmatched"
+    | "not-subscribed"
+    | "not-running"
+    | "behind-group"
+    | "out-of-time"
     | "undecodable"
     | "too-large"
     | "target-refused"
@@ -42,6 +58,7 @@ const verdictByPlan = {
   target: "handed-over",
   undelivered: "parked",
   "dead-letters": "dead-lettered",
+  unmatched: "diverted",
 } as const;
 
 export function toTransferOutcome(result: QosResult<BridgePlan, BridgeDelivery>): TransferOutcome {
@@ -53,6 +70,7 @@ export function toTransferOutcome(result: QosResult<BridgePlan, BridgeDelivery>)
         ...ids,
         verdict: verdictByPlan[plan],
         ...(plan === "dead-letters" && deadLetterReason),
+        ...(plan === "unmatched" && { reason: plan }),
         ...(attributeOverflow > 0 && { attributeOverflow }),
         ...(result.takenOver && { redelivered: true }),
         ...(!result.settled && { unsettled: true }),

@@ -8,10 +8,13 @@ import {
   type BridgeDeliveryOptions,
   type BridgeDeliveryResults,
   deliverToTarget,
+  findTargetFailure,
 } from "./deliver.ts";
-import { getBridgedId, prepareParkedForSend } from "./message.ts";
+import type { TargetFailure } from "./management/record.ts";
+import { prepareParkedForSend, readBridgedHeader } from "./message.ts";
 import { type TransferOutcome, toTransferOutcome } from "./outcome.ts";
 import type { BridgePorts } from "./ports.ts";
+import { isActive } from "./state.ts";
 
 export interface ParkedDrainResult {
   /**
@@ -19,10 +22,13 @@ export interface ParkedDrainResult {
    * - `another's`: another retry request holds the lock on checking the target.
    * - `empty`: nothing was parked.
    * - `emptied`: messages were parked, and none remains.
-   * - `unfinished`: time ran out.
+   * - `unfinished`: time ran out, or the bridge was stopped meanwhile.
+   * - `not-running`: the bridge is stopped, paused or failed.
    * - `target-away`: the target is unavailable, or a message could not be delivered.
    */
-  readonly found: "another's" | "empty" | "emptied" | "unfinished" | "target-away";
+  readonly found: "another's" | "empty" | "emptied" | "unfinished" | "target-away" | "not-running";
+  /** Set if the check or the last sends failed. */
+  readonly failure?: TargetFailure | undefined;
   /** The error from the availability check. */
   readonly why?: string;
   /** One outcome per parked record that was received. */
@@ -41,18 +47,19 @@ export async function drainParked(
 ): Promise<ParkedDrainResult> {
   const outcomes: TransferOutcome[] = [];
   const why = await ports.targets.checkAvailability();
-  if (why !== undefined) return { found: "target-away", why, outcomes };
-  while (hasTimeLeft()) {
+  if (why !== undefined)
+    return { found: "target-away", why, failure: { kind: "unavailable", why }, outcomes };
+  while (hasTimeLeft() && isActive((await ports.store.read()).state)) {
     // Ten is the most that SQS returns from one receive.
     const records = await ports.parked.receive(outcomes.length === 0 ? 1 : 10);
     if (records.length === 0)
       return { found: outcomes.length === 0 ? "empty" : "emptied", outcomes };
-    const results = await resendParked(ports, records, clock());
+    const { results, targetResults } = await resendParked(ports, records, clock());
     outcomes.push(...results.map(toTransferOutcome));
     const remaining = results.filter((result) => !isComplete(result));
     if (remaining.length > 0) {
       await ports.parked.makeVisible(remaining.map(({ delivery }) => delivery.record));
-      return { found: "target-away", outcomes };
+      return { found: "target-away", failure: findTargetFailure(targetResults), outcomes };
     }
   }
   return { found: "unfinished", outcomes };
@@ -63,7 +70,7 @@ async function resendParked(
   ports: BridgePorts,
   records: readonly BacklogRecord[],
   now: number,
-): Promise<BridgeDeliveryResults["results"]> {
+): Promise<BridgeDeliveryResults> {
   const options: BridgeDeliveryOptions = {
     from: ports.parked,
     // AT_MOST_ONCE is upgraded here, so that a message that is already parked is not lost. That
@@ -79,7 +86,7 @@ async function resendParked(
         : undefined,
   };
   const deliveries = records.map((record): BridgeDelivery => {
-    const messageId = getBridgedId(record) ?? record.id;
+    const messageId = readBridgedHeader(record).id ?? record.id;
     // Copies of one parked message share a key, so only one is sent. A message moved back from the
     // dead-letter queue is already recorded as done under that key, so it uses its SQS id instead.
     const key = getBridgeKey(
@@ -96,10 +103,10 @@ async function resendParked(
       wire: prepareParkedForSend(record, now),
     };
   });
-  const { results } = await deliverToTarget(ports, options, deliveries, now);
+  const { results, targetResults } = await deliverToTarget(ports, options, deliveries, now);
   // If a delete fails, the record reappears and the audit, if used, drops it as a duplicate.
   await ports.parked.remove(results.filter(isComplete).map(({ delivery }) => delivery.record));
-  return results;
+  return { results, targetResults };
 }
 
 /** Without this limit, one message that a healthy target keeps rejecting would stop the bridge. */

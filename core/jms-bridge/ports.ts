@@ -3,19 +3,22 @@ import type { ConsumedContext } from "../message/decode/decode.ts";
 import type { Hash, Message, WireMessage } from "../message/message.ts";
 import type { HeaderEncoding } from "../message/wire/text.ts";
 import type { BacklogRecord } from "../ports/queues.ts";
-import type { SendResult } from "../ports/send.ts";
+import type { FifoOrdering, SendResult } from "../ports/send.ts";
 import type { JmsBridge } from "./jms-bridge.ts";
+import type { BridgeStore } from "./management/record.ts";
 
 /**
  * Where a JMS bridge sends a message: to its target, to the queue of messages parked until the
- * target recovers (`undelivered`), or to its dead-letter queue. Stored in the audit table, so that
- * a retry knows the choice.
+ * target recovers (`undelivered`), to its dead-letter queue, or to the queue for messages that do
+ * not match its selector. Stored in the audit table, so that a retry knows the choice.
  */
-export type BridgePlan = "target" | "undelivered" | "dead-letters";
+export type BridgePlan = "target" | "undelivered" | "dead-letters" | "unmatched";
 
 export interface BridgeSendRequest {
   readonly to: BridgePlan;
   readonly wire: WireMessage;
+  /** Applies if the receiving queue or topic is FIFO. */
+  readonly order?: FifoOrdering;
 }
 
 export interface BridgeSender {
@@ -60,8 +63,19 @@ export interface RetryQueue {
   send(request: RetryRequest, delaySeconds: number): Promise<void>;
 }
 
+/** Reads the attributes of the bridge's queues. No method throws. */
+export interface QueueInfo {
+  /** Counts the source's messages, including those in flight. Returns null on failure. */
+  countWaiting(): Promise<number | null>;
+  countParked(): Promise<number | null>;
+  /** Returns Infinity if the source has no redrive policy, and 0 on failure. */
+  readMaxReceiveCount(): Promise<number>;
+}
+
 export interface BridgePorts {
   readonly bridge: JmsBridge;
+  readonly store: BridgeStore;
+  readonly queueInfo: QueueInfo;
   /** The context for decoding source records. */
   readonly source: ConsumedContext;
   readonly hash: Hash;

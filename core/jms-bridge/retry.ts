@@ -1,10 +1,18 @@
 import { getBackOffSeconds, maxSqsDelaySeconds } from "../delivery/back-off.ts";
 import { clockSkewMarginMs } from "../delivery/claim.ts";
 import { dayMs } from "../delivery/retention.ts";
-import { closeBreaker, getRetryDelaySeconds, tryAcquireBreaker } from "./breaker.ts";
+import {
+  closeBreaker,
+  getRetryDelaySeconds,
+  releaseBreaker,
+  tryAcquireBreaker,
+} from "./breaker.ts";
+import { countOutcomes } from "./management/counters.ts";
+import { withFailure, withRecovery } from "./management/record.ts";
 import { drainParked, type ParkedDrainResult } from "./parked.ts";
 import type { BridgePorts, RetryRequest } from "./ports.ts";
 import { renewParkedMessages } from "./renewal.ts";
+import { isActive } from "./state.ts";
 
 /** A retry request (`order`) with its SQS metadata. */
 export interface ReceivedRetryRequest {
@@ -38,10 +46,15 @@ export async function retryTarget(
   clock: () => number,
   hasTimeLeft: () => boolean,
 ): Promise<RetryResult> {
+  if (!isActive((await ports.store.read()).state))
+    return keepSourceOff(ports, received, clock(), hasTimeLeft);
   const drained: ParkedDrainResult = (await tryAcquireBreaker(ports, received.order, clock()))
     ? await drainParked(ports, clock, hasTimeLeft)
     : { found: "another's", outcomes: [] };
   const now = clock();
+  await ports.store.addCounts(countOutcomes(drained.outcomes));
+  if (!(await recordRetry(ports, drained, now)))
+    return { ...(await keepSourceOff(ports, received, now, hasTimeLeft)), ...drained };
   const renewed =
     drained.found === "target-away" && isDueForRenewal(received, now)
       ? await renewParkedMessages(ports, now, hasTimeLeft)
@@ -54,11 +67,56 @@ export async function retryTarget(
   };
 }
 
+/** Stores what a retry showed about the target. Returns false if the bridge may no longer send. */
+async function recordRetry(
+  { store, bridge }: BridgePorts,
+  { found, failure, outcomes }: ParkedDrainResult,
+  now: number,
+): Promise<boolean> {
+  if (found === "another's") return true;
+  const hasSent = outcomes.some(({ verdict }) => verdict === "handed-over");
+  const hasRecovered = hasSent || found === "empty" || found === "emptied";
+  const { state } = await store.update((stored) => {
+    const record = hasRecovered ? withRecovery(stored, hasSent) : stored;
+    return failure ? withFailure(record, failure, bridge.maxRetries ?? -1, now) : record;
+  });
+  return isActive(state);
+}
+
+/**
+ * Handles a request while the bridge is stopped, paused or failed. It frees the breaker for the
+ * request that `start` or `resume` sends. It stays queued while parked messages need renewing.
+ */
+async function keepSourceOff(
+  ports: BridgePorts,
+  received: ReceivedRetryRequest,
+  now: number,
+  hasTimeLeft: () => boolean,
+): Promise<RetryResult> {
+  const result = { found: "not-running", outcomes: [], renewed: 0 } as const;
+  const isOff = await ports.eventSource.turn("off");
+  const isReleased = await releaseBreaker(ports, received.order);
+  // A start may have turned the source on just before this request turned it off.
+  if (isActive((await ports.store.read()).state)) return { ...result, again: 0 };
+  const renewed = isDueForRenewal(received, now)
+    ? await renewParkedMessages(ports, now, hasTimeLeft)
+    : 0;
+  if (renewed > 0) return { ...result, renewed, again: 0 };
+  if (!isOff || !isReleased)
+    return {
+      ...result,
+      again: await postpone(ports, received, getRetryDelaySeconds(ports.bridge), now),
+    };
+  if ((await ports.queueInfo.countParked()) === 0)
+    return { ...result, again: getSecondsUntilSenderEnds(ports, received, now) };
+  return { ...result, again: await postpone(ports, received, maxSqsDelaySeconds, now) };
+}
+
 /** Switches the source on or off as the drain result requires, and decides when to retry. */
 async function scheduleNextRetry(
   ports: BridgePorts,
   received: ReceivedRetryRequest,
-  { found }: ParkedDrainResult,
+  { found, failure }: ParkedDrainResult,
   now: number,
 ): Promise<RedeliverySeconds> {
   const { order: request, receiveCount } = received;
@@ -82,8 +140,10 @@ async function scheduleNextRetry(
       await requestFollowUp(ports, request);
       return 0;
     // The target is still unavailable. New messages stay in the source until the next check.
+    // A message that a healthy target rejects as invalid does not hold them up.
     case "target-away":
-      await ports.eventSource.turn("off");
+    case "not-running":
+      await ports.eventSource.turn(failure?.kind === "invalid" ? "on" : "off");
       return postpone(ports, received, getRetryDelaySeconds(ports.bridge), now);
     default:
       return found satisfies never;
@@ -104,7 +164,7 @@ function getSecondsUntilSenderEnds(
  * After this delay, a parked record whose delete failed is visible again. `ParkedQueue.receive`
  * hides records for twice the handler timeout.
  */
-function getSecondsUntilAllVisible({
+export function getSecondsUntilAllVisible({
   handlerTimeoutMs,
 }: Pick<BridgePorts, "handlerTimeoutMs">): number {
   return Math.ceil((2 * handlerTimeoutMs + clockSkewMarginMs) / 1_000);

@@ -1,104 +1,234 @@
-import { getBridgeKey, getDeduplicationId } from "../delivery/claim-keys.ts";
-import { isRedriven } from "../message/dead-letter.ts";
-import { decodeConsumed } from "../message/decode/decode.ts";
-import { countOverflow } from "../message/encode/attribute-layout.ts";
-import type { Message, WireMessage } from "../message/message.ts";
+import { getBackOffSeconds } from "../delivery/back-off.ts";
+import { mapSelected } from "../delivery/map-selected.ts";
+import type { Rejection } from "../delivery/rejection.ts";
+import { processInWaves } from "../delivery/waves.ts";
 import type { BacklogRecord } from "../ports/queues.ts";
+import type { SendResult } from "../ports/send.ts";
 import { openBreaker, requestRetry } from "./breaker.ts";
 import {
   asDeadLetter,
   type BridgeDelivery,
   type BridgeDeliveryOptions,
   deliverToTarget,
+  findTargetFailure,
 } from "./deliver.ts";
-import { toBridgedMessage } from "./message.ts";
+import { countOutcomes } from "./management/counters.ts";
+import { type BridgeRecord, withFailure, withRecovery } from "./management/record.ts";
 import { type TransferOutcome, toTransferOutcome } from "./outcome.ts";
-import type { BridgePorts } from "./ports.ts";
+import type { BridgePorts, RetryRequest } from "./ports.ts";
+import { prepareRecords } from "./prepare.ts";
+import { isActive } from "./state.ts";
+
+/** What the steps of one invocation share. */
+interface Batch {
+  readonly ports: BridgePorts;
+  readonly stored: BridgeRecord;
+  readonly now: number;
+  readonly isFifo: boolean;
+  /** Collects the results of the sends to the target. */
+  readonly targetResults: SendResult[];
+  /** Makes the bridge check the target later. A batch queues it at most once. */
+  readonly request: RetryRequest;
+  ensureRetryRequested(): Promise<void>;
+}
+
+/** About how long Lambda keeps delivering batches after its event source is turned off. */
+const switchOffSeconds = 60;
+/** A record with this many receives left can return to its source until that is off. */
+const ampleReceives = 20;
+/** Lower than for a parked message, because the rest of the group waits. */
+const maxFifoRejections = 3;
 
 /**
  * Transfers one batch from a JMS bridge's source to its target, and returns whether to delete or
  * retry each record.
  *
  * Messages that the target does not accept are parked in the bridge's undelivered queue, so an
- * outage does not use up their receive limit. If the target accepts none, the circuit breaker turns
- * the source off. `deliverWithQos` describes the crash windows.
+ * outage does not use up their receive limit. FIFO messages return to the source instead, which
+ * keeps their order. If the target accepts none, the circuit breaker turns the source off.
+ * `deliverWithQos` describes the crash windows.
  */
 export async function transferBatch(
   ports: BridgePorts,
   records: readonly BacklogRecord[],
   now: number,
+  hasTimeLeft: () => boolean = () => true,
 ): Promise<readonly TransferOutcome[]> {
   const request = { attempt: ports.newAttempt() };
-  // A retry request makes the bridge check the target later. A batch queues at most one.
   let retryRequested: Promise<void> | undefined;
-  const ensureRetryRequested = () => (retryRequested ??= requestRetry(ports, request));
+  const batch: Batch = {
+    ports,
+    stored: await ports.store.read(),
+    now,
+    isFifo: records.some(({ group }) => group !== undefined),
+    targetResults: [],
+    request,
+    ensureRetryRequested: () => (retryRequested ??= requestRetry(ports, request)),
+  };
+  const outcomes = isActive(batch.stored.state)
+    ? await transferInOrder(batch, records, hasTimeLeft)
+    : await holdRecords(batch, records);
+  await recordTargetHealth(batch);
+  await ports.store.addCounts(countOutcomes(outcomes));
+  return outcomes;
+}
+
+/** Sends one message per FIFO group at a time. The records of a standard queue all go at once. */
+async function transferInOrder(
+  batch: Batch,
+  records: readonly BacklogRecord[],
+  hasTimeLeft: () => boolean,
+): Promise<readonly TransferOutcome[]> {
+  if (!batch.isFifo) return deliverRecords(batch, records);
+  const outcomes = await processInWaves(records, (wave) => deliverRecords(batch, wave), {
+    blocksGroup: ({ again, verdict }) => again !== undefined || verdict === "lost",
+    onBlocked: (record, { again = switchOffSeconds }) => giveBack(record, "behind-group", again),
+    hasTimeLeft,
+    onOutOfTime: (record) => giveBack(record, "out-of-time", 0),
+  });
+  if (!findTargetFailure(batch.targetResults) || (await hasAmpleReceives(batch, records)))
+    return outcomes;
+  return outcomes.map((outcome) =>
+    outcome.again === undefined
+      ? outcome
+      : { ...outcome, again: Math.max(outcome.again, switchOffSeconds) },
+  );
+}
+
+/**
+ * Handles records that reach a bridge that is stopped, paused or failed. That happens until the
+ * event source is off, and again if a deployment turns it on. The records return to the source,
+ * unless its redrive policy might then dead-letter them.
+ */
+async function holdRecords(
+  batch: Batch,
+  records: readonly BacklogRecord[],
+): Promise<readonly TransferOutcome[]> {
+  const { eventSource, bridge } = batch.ports;
+  await eventSource.turn("off");
+  if (await hasAmpleReceives(batch, records)) {
+    return records.map((record) =>
+      giveBack(
+        record,
+        "not-running",
+        Math.min(getBackOffSeconds(record.receiveCount), switchOffSeconds),
+      ),
+    );
+  }
+  // Parking would break the order, or allow a duplicate.
+  if (batch.isFifo || bridge.qualityOfServiceMode === "AT_MOST_ONCE")
+    return records.map((record) => giveBack(record, "not-running", switchOffSeconds));
+  return deliverRecords(batch, records, parkIfBoundForTarget);
+}
+
+async function hasAmpleReceives(
+  { ports }: Batch,
+  records: readonly BacklogRecord[],
+): Promise<boolean> {
+  const limit = await ports.queueInfo.readMaxReceiveCount();
+  return records.every(({ receiveCount }) => receiveCount + ampleReceives <= limit);
+}
+
+async function deliverRecords(
+  batch: Batch,
+  records: readonly BacklogRecord[],
+  redirect = (delivery: BridgeDelivery): BridgeDelivery => delivery,
+): Promise<readonly TransferOutcome[]> {
+  const { ports, stored, now } = batch;
+  const mode = ports.bridge.qualityOfServiceMode;
+  const prepared = prepareRecords(ports, stored, records, now);
+  const matching = await mapSelected(
+    prepared,
+    (entry) => ("plan" in entry && entry.plan !== "unmatched" ? redirect(entry) : undefined),
+    (deliveries) => deliverAll(batch, mode, deliveries),
+  );
+  // These messages belong to other consumers, so even AT_MOST_ONCE must not lose them.
+  const unmatched = await mapSelected(
+    prepared,
+    (entry) => ("plan" in entry && entry.plan === "unmatched" ? entry : undefined),
+    (deliveries) =>
+      deliverAll(batch, mode === "AT_MOST_ONCE" ? "ONCE_AND_ONLY_ONCE" : mode, deliveries),
+  );
+  return prepared.map(
+    (entry, index) => matching[index] ?? unmatched[index] ?? (entry as TransferOutcome),
+  );
+}
+
+async function deliverAll(
+  batch: Batch,
+  mode: BridgeDeliveryOptions["mode"],
+  deliveries: readonly BridgeDelivery[],
+): Promise<readonly TransferOutcome[]> {
+  const { ports, isFifo, now } = batch;
   const options: BridgeDeliveryOptions = {
     from: ports.sourceQueue,
-    mode: ports.bridge.qualityOfServiceMode,
-    // An earlier handler may have parked the message. Parking this copy too lets the drain of the
-    // undelivered queue detect the duplicate.
-    withPlan: (delivery, plan) => parkDelivery({ ...delivery, plan }) ?? { ...delivery, plan },
-    chooseFallback: (delivery, rejection) =>
-      rejection.cause === "too-large" ? asDeadLetter(delivery, rejection) : parkDelivery(delivery),
-    park: parkDelivery,
-    beforeParking: ensureRetryRequested,
+    mode,
+    beforeParking: batch.ensureRetryRequested,
+    ...(isFifo ? { chooseFallback: chooseFifoFallback } : parkingOptions),
   };
-  const deliveries = buildDeliveries(ports, records, now);
-  const { results, targetFailed } = await deliverToTarget(ports, options, deliveries, now);
-  if (targetFailed) await openBreaker(ports, request, ensureRetryRequested, now);
+  const { results, targetResults } = await deliverToTarget(ports, options, deliveries, now);
+  batch.targetResults.push(...targetResults);
   return results.map(toTransferOutcome);
 }
 
-/** Returns `undefined` if the message is already bound for the undelivered or dead-letter queue. */
+const parkingOptions: Pick<BridgeDeliveryOptions, "withPlan" | "chooseFallback" | "park"> = {
+  // An earlier handler may have parked the message. Parking this copy too lets the drain of the
+  // undelivered queue detect the duplicate.
+  withPlan: (delivery, plan) => parkIfBoundForTarget({ ...delivery, plan }),
+  chooseFallback: (delivery, rejection) =>
+    rejection.cause === "too-large" ? asDeadLetter(delivery, rejection) : parkDelivery(delivery),
+  park: parkDelivery,
+};
+
+function chooseFifoFallback(
+  delivery: BridgeDelivery,
+  rejection: Rejection,
+): BridgeDelivery | undefined {
+  const isPermanent =
+    rejection.cause === "too-large" ||
+    (rejection.cause === "other" && delivery.record.receiveCount >= maxFifoRejections);
+  return isPermanent ? asDeadLetter(delivery, rejection) : undefined;
+}
+
+/** Returns `undefined` if the message is not bound for the target. */
 function parkDelivery(delivery: BridgeDelivery): BridgeDelivery | undefined {
   return delivery.plan === "target" ? { ...delivery, plan: "undelivered" } : undefined;
 }
 
-function buildDeliveries(
-  { bridge, source, hash, encode }: BridgePorts,
-  records: readonly BacklogRecord[],
-  now: number,
-): readonly BridgeDelivery[] {
-  const decoded = records.map((record) => ({ record, arrival: decodeConsumed(record, source) }));
-  const messages = decoded.flatMap(({ arrival }) =>
-    arrival.arrival === "message" ? [toBridgedMessage(arrival.message, bridge, hash, now)] : [],
-  );
-  // Only decodable records are encoded. Each takes the next result from this iterator.
-  const wires = encode(messages).values();
-  return decoded.map(({ record, arrival }) => {
-    const identify = (message: Pick<Message, "id" | "burial">) => ({
-      key: getBridgeKey(
-        bridge.name,
-        "source",
-        // A message moved back from the dead-letter queue is already recorded as done under its own
-        // id. Using its SQS id keeps it from being dropped as a duplicate.
-        isRedriven(record) ? record.id : getDeduplicationId(message),
-      ),
-      owner: record.id,
-      messageId: message.id,
-      record,
-    });
-    if (arrival.arrival === "message") {
-      const wire = wires.next().value as WireMessage;
-      return {
-        ...identify(arrival.message),
-        plan: "target",
-        wire,
-        attributeOverflow: countOverflow(
-          { ...arrival.message, destination: bridge.target },
-          wire.attributes,
-        ),
-      };
-    }
-    const why =
-      arrival.arrival === "undecodable"
-        ? arrival.why
-        : `expected a message, but received: ${arrival.arrival}`;
-    return {
-      ...identify(record),
-      plan: "dead-letters",
-      wire: record,
-      deadLetterReason: { reason: "undecodable", why },
-    };
-  });
+function parkIfBoundForTarget(delivery: BridgeDelivery): BridgeDelivery {
+  return parkDelivery(delivery) ?? delivery;
+}
+
+/** Begins an outage if the target accepted nothing. Only retry requests count further failures. */
+async function recordTargetHealth(batch: Batch): Promise<void> {
+  const { ports, stored, targetResults, now } = batch;
+  const { maxRetries = -1 } = ports.bridge;
+  const failure = findTargetFailure(targetResults);
+  if (failure && failure.kind !== "invalid") {
+    await openBreaker(ports, batch.request, batch.ensureRetryRequested, now);
+    await updateHealth(ports, (record) =>
+      record.state.phase === "running" ? withFailure(record, failure, maxRetries, now) : record,
+    );
+  } else if (
+    stored.carriedRetries !== undefined &&
+    targetResults.some(({ status }) => status === "accepted")
+  ) {
+    await updateHealth(ports, (record) => withRecovery(record, true));
+  }
+}
+
+/** A failed write must not redeliver the batch. The next retry or batch makes the same change. */
+async function updateHealth(
+  { store }: BridgePorts,
+  change: (record: BridgeRecord) => BridgeRecord,
+): Promise<void> {
+  await store.update(change).catch(() => {});
+}
+
+function giveBack(
+  { ref, id }: BacklogRecord,
+  reason: "not-running" | "behind-group" | "out-of-time",
+  delaySeconds: number,
+): TransferOutcome {
+  return { ref, messageId: id, verdict: "given-back", reason, again: delaySeconds };
 }

@@ -1,6 +1,8 @@
 import * as z from "zod";
 import { type AwsSetup, type Environment, readAwsSetup } from "../../aws/shared/setup.ts";
 import { toDestination } from "../../core/destination/destination.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
+import { type BridgeRoute, getBrokerEndId } from "../../core/jms-bridge/echo.ts";
 import type { JmsBridge } from "../../core/jms-bridge/jms-bridge.ts";
 import { jsonText, parseOrThrow } from "./parse.ts";
 
@@ -10,6 +12,20 @@ const bridgeSchema = z.object({
   qualityOfServiceMode: z.enum(["AT_MOST_ONCE", "DUPLICATES_OK", "ONCE_AND_ONLY_ONCE"]),
   addMessageIDInHeader: z.boolean(),
   failureRetryInterval: z.number(),
+  maxRetries: z.number().optional(),
+  selector: z.string().optional(),
+  /** Where messages that do not match the selector go. */
+  unmatched: z.union([z.enum(["dead-letter", "discard"]), z.object({ arn })]).optional(),
+  durable: z.boolean().optional(),
+  removed: z.boolean().optional(),
+  /** True if no event source mapping feeds the function, because the bridge is being removed. */
+  detached: z.boolean().optional(),
+  /** The broker that holds each end, if any. An end without one is identified by its ARN. */
+  ends: z
+    .object({ network: z.string(), source: z.string().optional(), target: z.string().optional() })
+    .optional(),
+  /** The role with which the function sends to the target. */
+  targetRole: z.object({ roleArn: arn, externalId: z.string().optional() }).optional(),
   /** The queue that the function consumes, the source's JMS name, and the source topic, if any. */
   source: z.object({ queueArn: arn, destination: z.string(), topicArn: arn.optional() }),
   /** `ingress` is true if the target is a broker's ingress queue, where producers send. */
@@ -28,6 +44,8 @@ const bridgeSchema = z.object({
   /** Set for a broker's bridge, which signs with its key. `brainTable` is its state table. */
   broker: z.object({ id: z.string(), brainTable: z.string(), keyParameter: z.string() }).optional(),
 });
+type Settings = z.output<typeof bridgeSchema>;
+
 const variablesSchema = z.object({
   SPANMQ_BRIDGE: jsonText.pipe(bridgeSchema),
   SPANMQ_TIMEOUT_SECONDS: z.coerce.number().int().positive(),
@@ -35,11 +53,11 @@ const variablesSchema = z.object({
 });
 
 /** The settings of a JMS bridge's Lambda function, which the stack passes as variables. */
-export interface BridgeEnvironment
-  extends Omit<z.output<typeof bridgeSchema>, keyof JmsBridge | "target"> {
+export interface BridgeEnvironment extends Omit<Settings, keyof JmsBridge | "target"> {
   readonly setup: AwsSetup;
   readonly bridge: JmsBridge;
-  readonly target: z.output<typeof bridgeSchema>["target"];
+  readonly target: Settings["target"];
+  readonly unmatchedArn: string | undefined;
   readonly functionName: string;
   readonly timeoutSeconds: number;
 }
@@ -48,18 +66,50 @@ export function readBridgeEnvironment(env: Environment): BridgeEnvironment {
   const setup = readAwsSetup(env);
   const errorHeading = "invalid environment variables for a JMS bridge; deploy the stack again";
   const {
-    SPANMQ_BRIDGE,
+    SPANMQ_BRIDGE: settings,
     SPANMQ_TIMEOUT_SECONDS: timeoutSeconds,
     AWS_LAMBDA_FUNCTION_NAME: functionName,
   } = parseOrThrow(variablesSchema, env, errorHeading);
-  const { name, qualityOfServiceMode, addMessageIDInHeader, failureRetryInterval, ...resources } =
-    SPANMQ_BRIDGE;
-  const target = toDestination(resources.target.destination);
+  const unmatchedArn = typeof settings.unmatched === "object" ? settings.unmatched.arn : undefined;
   return {
-    ...resources,
+    ...settings,
     setup,
     functionName,
     timeoutSeconds,
-    bridge: { name, qualityOfServiceMode, addMessageIDInHeader, failureRetryInterval, target },
+    unmatchedArn,
+    bridge: toBridge(settings),
+  };
+}
+
+function toBridge(settings: Settings): JmsBridge {
+  const { unmatched, target } = settings;
+  const destination = toDestination(target.destination);
+  return {
+    name: settings.name,
+    qualityOfServiceMode: settings.qualityOfServiceMode,
+    addMessageIDInHeader: settings.addMessageIDInHeader,
+    failureRetryInterval: settings.failureRetryInterval,
+    maxRetries: settings.maxRetries,
+    selector: settings.selector,
+    unmatched: typeof unmatched === "object" ? "queue" : unmatched,
+    durable: settings.durable,
+    removed: settings.removed,
+    target: destination,
+    route: toRoute(settings),
+    // The stack sends topic messages through the ingress queue only in this case.
+    parallelsLink: target.ingress && destination.kind === "topic",
+    ...(isFifoName(target.arn) && { fifoTarget: target.ingress ? "shared" : "dedicated" }),
+  };
+}
+
+function toRoute({ ends, source, target }: Settings): BridgeRoute {
+  return {
+    sourceId: ends?.source
+      ? getBrokerEndId(ends.network, ends.source, toDestination(source.destination))
+      : (source.topicArn ?? source.queueArn),
+    targetId: ends?.target
+      ? getBrokerEndId(ends.network, ends.target, toDestination(target.destination))
+      : target.arn,
+    network: ends?.source && ends.network,
   };
 }

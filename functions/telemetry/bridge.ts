@@ -1,6 +1,8 @@
 import { groupBy } from "../../core/group-by.ts";
+import type { BridgeStatus } from "../../core/jms-bridge/management/commands.ts";
 import type { TransferOutcome } from "../../core/jms-bridge/outcome.ts";
 import type { RetryResult } from "../../core/jms-bridge/retry.ts";
+import type { BridgeCommand, BridgeState } from "../../core/jms-bridge/state.ts";
 import type { Sinks } from "./broker.ts";
 
 /** Writes a JMS bridge's logs and metrics. Users' queries and alarms depend on their names. */
@@ -12,6 +14,10 @@ export interface TransferObserver {
    * the next retry. `sent-anew` counts parked messages that were resent to restart SQS retention.
    */
   retried(bridge: string, result: RetryResult): void;
+  /** Logs an operator's command and the state that it led to. */
+  commanded(command: BridgeCommand, status: BridgeStatus): void;
+  /** Logs and counts `bridge-failed` when the bridge has used up `maxRetries`. */
+  failed(bridge: string, state: BridgeState): void;
 }
 
 const warningVerdicts: readonly TransferOutcome["verdict"][] = [
@@ -23,6 +29,12 @@ const warningVerdicts: readonly TransferOutcome["verdict"][] = [
 
 export function createTransferObserver({ log, count }: Sinks): TransferObserver {
   return {
+    commanded: (command, { name, state }) =>
+      log("info", "bridge-command", { bridge: name, command, state }),
+    failed: (bridge, { retries, lastError }) => {
+      log("warn", "bridge-failed", { bridge, retries, why: lastError });
+      count("bridge-failed", `bridge ${bridge}`, 1);
+    },
     retried: (bridge, { found, why, renewed, again }) => {
       // `found` is the result of the retry. "target-away" means that the target still fails.
       log(found === "target-away" ? "warn" : "info", "look", {
@@ -42,6 +54,8 @@ export function createTransferObserver({ log, count }: Sinks): TransferObserver 
         });
       for (const [verdict, { length }] of groupBy(outcomes, (outcome) => outcome.verdict))
         count(verdict, `bridge ${bridge}`, length);
+      const echoes = outcomes.filter(({ reason }) => reason === "echo").length;
+      if (echoes > 0) count("echo", `bridge ${bridge}`, echoes);
       // `attributeOverflow` counts the attributes that had to move into the `SpanMQ` attribute.
       const overflowed = outcomes.filter(({ attributeOverflow }) => attributeOverflow).length;
       if (overflowed > 0) count("attributeOverflow", `bridge ${bridge}`, overflowed);

@@ -14,6 +14,9 @@ import {
 } from "../constructs/queue.ts";
 import { consumeActions } from "../iam/grants.ts";
 
+/** What a sender to an encrypted queue or topic needs on its KMS key. */
+export const sendKeyActions = ["kms:Decrypt", "kms:GenerateDataKey*"];
+
 export interface BridgeTransferProps
   extends Pick<
     JmsBridgeConfig,
@@ -23,7 +26,26 @@ export interface BridgeTransferProps
     | "batchWindow"
     | "failureRetryInterval"
     | "addMessageIDInHeader"
+    | "maxRetries"
   > {
+  /** A selector that the function applies itself. */
+  readonly selector?: string | undefined;
+  readonly unmatched?: JmsBridgeConfig["unmatched"] | undefined;
+  readonly durable?: boolean | undefined;
+  readonly removed?: boolean | undefined;
+  /** True if `start` will not be called, because a removed bridge leaves its source to others. */
+  readonly detached?: boolean;
+  readonly fifoSource?: boolean;
+  /** The brokers that hold the source and the target, if any. */
+  readonly ends?: {
+    readonly network: string;
+    readonly source: string | undefined;
+    readonly target: string | undefined;
+  };
+  /** The role that the function assumes to send to the target. */
+  readonly targetRole?:
+    | { readonly roleArn: string; readonly externalId: string | undefined }
+    | undefined;
   readonly source: {
     /** The queue that the function polls. */
     readonly queueArn: string;
@@ -126,18 +148,24 @@ export class BridgeTransfer extends Construct {
     this.orders = this.retryQueue;
   }
 
+  /** False for a removed bridge whose source is a queue that other consumers can read. */
+  get readsSource(): boolean {
+    return !this.#props.detached;
+  }
+
   /**
    * Connects the source queue to the function. Deploy the returned mapping last: once it exists,
    * every failed invocation counts towards the source's `maxReceiveCount`.
    */
   start(scope: Construct, id: string): EventSourceMapping {
-    const { source, maxBatchSize, batchWindow } = this.#props;
+    const { source, maxBatchSize, batchWindow, fifoSource } = this.#props;
     return new EventSourceMapping(scope, id, {
       target: this.handler.function,
       eventSourceArn: source.queueArn,
-      batchSize: maxBatchSize,
+      // Lambda allows a FIFO source ten messages per batch, and no batching window.
+      batchSize: fifoSource ? Math.min(maxBatchSize, 10) : maxBatchSize,
       reportBatchItemFailures: true,
-      ...(batchWindow > 0 && { maxBatchingWindow: Duration.seconds(batchWindow) }),
+      ...(batchWindow > 0 && !fifoSource && { maxBatchingWindow: Duration.seconds(batchWindow) }),
     });
   }
 
@@ -156,6 +184,14 @@ export class BridgeTransfer extends Construct {
       ordersArn: this.retryQueue.queueArn,
       headerEncoding: props.headerEncoding,
       auditTable: props.audit.tableName,
+      maxRetries: props.maxRetries,
+      selector: props.selector,
+      unmatched: props.unmatched,
+      durable: props.durable,
+      removed: props.removed,
+      detached: props.detached || undefined,
+      ends: props.ends,
+      targetRole: props.targetRole,
     });
   }
 

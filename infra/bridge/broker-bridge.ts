@@ -1,17 +1,25 @@
 import { Topic } from "aws-cdk-lib/aws-sns";
 import { Construct } from "constructs";
-import { type BridgeEnd, type JmsBridgeConfig, readsTopic } from "../../core/config/jms-bridge.ts";
+import {
+  type BridgeEnd,
+  getBridgeInputQueue,
+  isFifoEnd,
+  type JmsBridgeConfig,
+  readsTopic,
+} from "../../core/config/jms-bridge.ts";
 import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
+import { parallelsLink } from "../../core/config/warnings/bridge-loops.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import type { BrokerResources } from "../broker/resources.ts";
 import type { Topology } from "../config/topology.ts";
 import type { Permission } from "../constructs/function.ts";
+import type { DeclaredQueue } from "../destinations/declared-queue.ts";
 import { getKeyPermission } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
 import { rowReadActions } from "../iam/scopes.ts";
-import { BridgeTransfer, type BridgeTransferProps } from "./bridge-transfer.ts";
-import { TopicSource } from "./topic-source.ts";
+import { BridgeTransfer, type BridgeTransferProps, sendKeyActions } from "./bridge-transfer.ts";
+import { createInputQueue, getFifoInputVisibilitySeconds, TopicSource } from "./topic-source.ts";
 
 export interface BrokerBridgeProps {
   readonly topology: Topology;
@@ -27,15 +35,24 @@ export interface BrokerBridgeProps {
 export class BrokerBridge extends Construct {
   /** The function and queues that run the bridge. */
   readonly transfer: BridgeTransfer;
+  readonly #props: BrokerBridgeProps;
 
   constructor(scope: Construct, id: string, props: BrokerBridgeProps) {
     super(scope, id);
+    this.#props = props;
     const { topology, resources, bridge, timeoutSeconds } = props;
     const { local, config } = topology;
     const source = this.#createSource(props);
-    const target = resolveBridgeTarget(topology, bridge.target);
+    const target = resolveBridgeTarget(topology, bridge);
+    const targetRole = getTargetRole(bridge.target);
     this.transfer = new BridgeTransfer(this, "Bridge", {
       ...bridge,
+      // The broker applies the selector to its own queues.
+      selector: bridge.source.destination?.kind === "queue" ? undefined : bridge.selector,
+      detached: bridge.removed === true && getBridgeInputQueue(bridge) === undefined,
+      fifoSource: isFifoEnd(bridge.source),
+      ends: { network: config.network, source: bridge.source.broker, target: bridge.target.broker },
+      targetRole,
       source,
       target,
       timeoutSeconds,
@@ -51,7 +68,10 @@ export class BrokerBridge extends Construct {
       broker: { id: config.broker, brainTable: local.stateTable, keyParameter: local.keyParameter },
       permissions: [
         { actions: consumeActions, resources: [source.queueArn] },
-        getSendPermission(target.arn),
+        targetRole
+          ? { actions: ["sts:AssumeRole"], resources: [targetRole.roleArn] }
+          : getSendPermission(target.arn),
+        ...listArnPermissions(bridge),
         getKeyPermission(
           [bridge.source, bridge.target].map((end) => findExistingEnd(topology, end)),
         ),
@@ -61,7 +81,23 @@ export class BrokerBridge extends Construct {
     });
   }
 
-  /** Returns the queue to poll. For a topic, creates a queue and subscribes it. */
+  /** Prepares the broker's queue that the bridge reads, if any, and connects it to the function. */
+  start(scope: Construct, getQueue: (name: string) => DeclaredQueue): void {
+    if (!this.transfer.readsSource) return;
+    const { bridge, timeoutSeconds } = this.#props;
+    const { source, selector, batchWindow } = bridge;
+    if (source.destination?.kind === "queue" && selector === undefined) {
+      const queue = getQueue(source.destination.name);
+      // The queue gets six times this timeout. A FIFO batch must return before the target's
+      // deduplication interval ends.
+      const fifoSeconds = Math.ceil(getFifoInputVisibilitySeconds(timeoutSeconds) / 6);
+      if (isFifoEnd(source)) queue.configureForLambda(fifoSeconds);
+      else queue.configureForLambda(timeoutSeconds, batchWindow);
+    }
+    this.transfer.start(scope, bridge.name);
+  }
+
+  /** Returns the queue to poll. Creates it if it serves this bridge alone. */
   #createSource({
     topology: { local },
     resources,
@@ -74,37 +110,63 @@ export class BrokerBridge extends Construct {
       source.arn === undefined
         ? toDestinationKey(source.destination)
         : arnToDestination(source.arn);
-    if (!readsTopic(bridge)) return { queueArn: arn, destination };
-    const topic = Topic.fromTopicArn(this, "Source", arn);
-    const queueName = local.clientQueue(bridge.subscription);
-    const { batchWindow } = bridge;
-    new TopicSource(this, "Subscription", {
-      topic,
+    const inputQueue = getBridgeInputQueue(bridge);
+    if (inputQueue === undefined) return { queueArn: arn, destination };
+    const queueName = local.clientQueue(inputQueue);
+    const queueProps = {
       queueName,
       timeoutSeconds,
-      batchWindow,
+      batchWindow: bridge.batchWindow,
+      fifo: isFifoEnd(source),
       deadLetters: resources.deadLetters,
-    });
+    };
+    if (!readsTopic(bridge)) {
+      createInputQueue(this, "Selected", queueProps);
+      return { queueArn: local.queueArn(queueName), destination };
+    }
+    const topic = Topic.fromTopicArn(this, "Source", arn);
+    new TopicSource(this, "Subscription", { ...queueProps, topic, removed: bridge.removed });
     return { queueArn: local.queueArn(queueName), destination, topicArn: arn };
   }
 }
 
 /**
  * Returns where a bridge sends. Messages for a broker's queue go to that broker's ingress queue, so
- * that the broker can route them to consumers anywhere in the network.
+ * that the broker can route them to consumers anywhere in the network. So do topic messages that
+ * a link delivers too, so that the broker can drop the second copy.
  */
 export function resolveBridgeTarget(
-  { getAddresses }: Topology,
-  end: BridgeEnd,
+  { getAddresses, config }: Topology,
+  bridge: JmsBridgeConfig,
 ): BridgeTransferProps["target"] {
+  const end = bridge.target;
   if (end.arn !== undefined)
     return { arn: end.arn, destination: arnToDestination(end.arn), ingress: false };
   const targetBroker = getAddresses(end.broker);
-  const isTopic = end.destination.kind === "topic";
-  const arn = isTopic
-    ? targetBroker.destinationArn(end.destination)
-    : targetBroker.queueArn(targetBroker.ingressQueue);
-  return { arn, destination: toDestinationKey(end.destination), ingress: !isTopic };
+  const destination = toDestinationKey(end.destination);
+  if (end.destination.kind === "topic" && !parallelsLink(bridge, config.connectors))
+    return { arn: targetBroker.destinationArn(end.destination), destination, ingress: false };
+  const queue = isFifoEnd(end) ? targetBroker.ingressFifoQueue : targetBroker.ingressQueue;
+  return { arn: targetBroker.queueArn(queue), destination, ingress: true };
+}
+
+function getTargetRole(target: BridgeEnd): BridgeTransferProps["targetRole"] {
+  if (target.arn === undefined || target.roleArn === undefined) return undefined;
+  return { roleArn: target.roleArn, externalId: target.externalId };
+}
+
+/** Grants the queue for unmatched messages, and the keys of everything that is given by ARN. */
+function listArnPermissions({ source, target, unmatched }: JmsBridgeConfig): Permission[] {
+  const unmatchedQueues = typeof unmatched === "object" ? [unmatched] : [];
+  // SNS decrypts a topic's messages itself, and an assumed role has its own permissions.
+  const read = source.arn === undefined || readsTopic({ source }) ? [] : [source];
+  const written =
+    target.arn === undefined || target.roleArn ? unmatchedQueues : [target, ...unmatchedQueues];
+  return [
+    { actions: ["sqs:SendMessage"], resources: unmatchedQueues.map(({ arn }) => arn) },
+    { actions: ["kms:Decrypt"], resources: read.flatMap((end) => end.encryptionKey ?? []) },
+    { actions: sendKeyActions, resources: written.flatMap((end) => end.encryptionKey ?? []) },
+  ].filter(({ resources }) => resources.length > 0);
 }
 
 /** Converts `arn:aws:sqs:…:orders` to `queue://orders`, and likewise for a topic. */

@@ -1,15 +1,16 @@
 import { Names, PhysicalName } from "aws-cdk-lib";
+import type { Grant, IGrantable } from "aws-cdk-lib/aws-iam";
 import type { ITopic } from "aws-cdk-lib/aws-sns";
 import type { IQueue, Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
+import { resolveRetries } from "../../core/config/jms-bridge.ts";
 import { AuditTable } from "../constructs/audit-table.ts";
+import type { Permission } from "../constructs/function.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
-import { BridgeTransfer } from "./bridge-transfer.ts";
+import { BridgeTransfer, type BridgeTransferProps, sendKeyActions } from "./bridge-transfer.ts";
 import type { JmsBridgeProps } from "./props.ts";
 import { TopicSource } from "./topic-source.ts";
 import { getEndArn, isTopic, validateBridgeProps } from "./validation.ts";
-
-const defaultRetryIntervalMs = 5_000;
 
 /**
  * Moves messages from one SQS queue or SNS topic to another, with a chosen delivery guarantee.
@@ -32,9 +33,11 @@ export class JmsBridge extends Construct {
   readonly deadLetters: Queue;
   /** The function and queues that run the bridge. */
   readonly transfer: BridgeTransfer;
+  /** Identifies the bridge to `connectBridgeFunction` and to the `--function` flag. */
+  readonly functionName: string;
 
   /**
-   * @throws If a prop is invalid, an end is FIFO, or the source is the target. Also if the source
+   * @throws If a prop is invalid or the source is the target. Also if the source
    * is in another region or its visibility timeout is too short.
    */
   constructor(scope: Construct, id: string, props: JmsBridgeProps) {
@@ -50,6 +53,7 @@ export class JmsBridge extends Construct {
       maxBatchSize = 10,
       batchWindow = 0,
     } = props;
+    this.functionName = Names.uniqueResourceName(this, { maxLength: 64, separator: "-" });
     this.audit = new AuditTable(this, "Audit");
     this.deadLetters = createBrokerQueue(this, "DeadLetters", {});
     explainNoDeadLetters(
@@ -59,6 +63,8 @@ export class JmsBridge extends Construct {
     const sourceQueue = isTopic(source)
       ? new TopicSource(this, "Subscription", {
           topic: source,
+          fifo: source.fifo,
+          removed: props.removed,
           timeoutSeconds,
           batchWindow,
           deadLetters: this.deadLetters,
@@ -72,10 +78,8 @@ export class JmsBridge extends Construct {
       timeoutSeconds,
       audit: this.audit,
       deadLetters: this.deadLetters,
-      failureRetryInterval: props.failureRetryInterval ?? defaultRetryIntervalMs,
-      addMessageIDInHeader: props.addMessageIDInHeader ?? false,
-      headerEncoding: props.headerEncoding,
-      functionName: Names.uniqueResourceName(this, { maxLength: 64, separator: "-" }),
+      ...getBehaviour(props),
+      functionName: this.functionName,
       // Role names are global, and the same stack may be deployed to two regions.
       roleName: PhysicalName.GENERATE_IF_NEEDED,
       source: {
@@ -84,19 +88,58 @@ export class JmsBridge extends Construct {
         ...(isTopic(source) && { topicArn: source.topicArn }),
       },
       target: { arn: getEndArn(target), destination: toDestinationName(target), ingress: false },
-      permissions: [
-        {
-          actions: [isTopic(target) ? "sns:GetTopicAttributes" : "sqs:GetQueueAttributes"],
-          resources: [getEndArn(target)],
-        },
-      ],
+      permissions: [getTargetPermission(props)],
     });
     const { role } = this.transfer.handler;
     const consumeGrant = sourceQueue.grantConsumeMessages(role);
-    if (isTopic(target)) target.grantPublish(role);
-    else target.grantSendMessages(role);
-    consumeGrant.applyBefore(this.transfer.start(this, "SourceBatches"));
+    grantEnds(role, props);
+    if (this.transfer.readsSource)
+      consumeGrant.applyBefore(this.transfer.start(this, "SourceBatches"));
   }
+
+  /**
+   * Grants permission to start, stop, pause and resume the bridge, and to read its status.
+   *
+   * @param grantee The function or role that uses `spanmq/admin` or `spanmq bridge`.
+   */
+  grantManage(grantee: IGrantable): Grant {
+    return this.transfer.handler.function.grantInvoke(grantee);
+  }
+}
+
+function getBehaviour(props: JmsBridgeProps) {
+  const { source, selector, unmatched, durable, removed, targetRole, externalId } = props;
+  return {
+    ...resolveRetries(props),
+    addMessageIDInHeader: props.addMessageIDInHeader ?? false,
+    headerEncoding: props.headerEncoding,
+    selector: selector?.trim() || undefined,
+    unmatched: typeof unmatched === "object" ? { arn: unmatched.queueArn } : unmatched,
+    durable,
+    removed,
+    detached: removed === true && !isTopic(source),
+    fifoSource: source.fifo,
+    targetRole: targetRole && { roleArn: targetRole.roleArn, externalId },
+  } satisfies Partial<BridgeTransferProps>;
+}
+
+/** Lets the function assume the target's role, or else check that the target is available. */
+function getTargetPermission({ target, targetRole }: JmsBridgeProps): Permission {
+  if (targetRole) return { actions: ["sts:AssumeRole"], resources: [targetRole.roleArn] };
+  return {
+    actions: [isTopic(target) ? "sns:GetTopicAttributes" : "sqs:GetQueueAttributes"],
+    resources: [getEndArn(target)],
+  };
+}
+
+function grantEnds(role: IGrantable, props: JmsBridgeProps): void {
+  const { target, unmatched, sourceKey, targetKey, targetRole } = props;
+  sourceKey?.grantDecrypt(role);
+  if (typeof unmatched === "object") unmatched.grantSendMessages(role);
+  if (targetRole) return;
+  targetKey?.grant(role, ...sendKeyActions);
+  if (isTopic(target)) target.grantPublish(role);
+  else target.grantSendMessages(role);
 }
 
 function toDestinationName(end: IQueue | ITopic): string {

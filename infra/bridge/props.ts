@@ -1,3 +1,5 @@
+import type { IRole } from "aws-cdk-lib/aws-iam";
+import type { IKey } from "aws-cdk-lib/aws-kms";
 import type { ITopic } from "aws-cdk-lib/aws-sns";
 import type { IQueue } from "aws-cdk-lib/aws-sqs";
 import type { JmsBridgeConfig } from "../../core/config/jms-bridge.ts";
@@ -8,11 +10,11 @@ export interface JmsBridgeProps
   /** Identifies the bridge in deduplication records and in the message ids that it assigns. */
   readonly name: string;
   /**
-   * A standard queue or topic in the stack's region. A queue's visibility timeout must cover
+   * A queue or topic in the stack's region. A queue's visibility timeout must cover
    * `timeoutSeconds` plus `batchWindow`, where any window counts as at least 20 seconds.
    */
   readonly source: IQueue | ITopic;
-  /** A standard queue or topic in any region. */
+  /** A queue or topic in any region. */
   readonly target: IQueue | ITopic;
   /**
    * The delivery guarantee. `AT_MOST_ONCE` can lose messages and `DUPLICATES_OK` can duplicate
@@ -42,4 +44,31 @@ export interface JmsBridgeProps
    * @default "base64"
    */
   readonly headerEncoding?: "json" | "base64";
+  /** A JMS selector. With a queue source, it needs `unmatched`. */
+  readonly selector?: string;
+  /** Where a source queue's messages go if they do not match `selector`. */
+  readonly unmatched?: IQueue | "dead-letter" | "discard";
+  /**
+   * Failed retries before the bridge enters the `failed` state, which a start leaves.
+   * @default -1, no limit
+   */
+  readonly maxRetries?: number;
+  /**
+   * If false, a source topic's messages are discarded while the bridge is stopped or failed.
+   * @default true
+   */
+  readonly durable?: boolean;
+  /**
+   * Takes no new messages, and delivers those that the bridge already holds.
+   * @default false
+   */
+  readonly removed?: boolean;
+  /** The KMS key of an imported source queue. */
+  readonly sourceKey?: IKey;
+  /** The KMS key of an imported target. */
+  readonly targetKey?: IKey;
+  /** A role that the bridge assumes to send. It must have access to the target and its key. */
+  readonly targetRole?: IRole;
+  /** The external id that `targetRole` requires. */
+  readonly externalId?: string;
 }

@@ -3,8 +3,9 @@ import type { ITopic } from "aws-cdk-lib/aws-sns";
 import { CfnQueue, type IQueue } from "aws-cdk-lib/aws-sqs";
 import type { Construct } from "constructs";
 import * as z from "zod";
-import { jmsBridgeSchema } from "../../core/config/schema/jms-bridge.ts";
+import { externalIdSchema, jmsBridgeSchema } from "../../core/config/schema/jms-bridge.ts";
 import { integerSchema } from "../../core/config/schema/values.ts";
+import { findOptionConflicts } from "../../core/config/validation/bridges.ts";
 import { getMaxBatchingSeconds } from "../constructs/queue.ts";
 import type { JmsBridgeProps } from "./props.ts";
 
@@ -16,7 +17,12 @@ export function validateBridgeProps(scope: Construct, props: JmsBridgeProps): re
   const valueErrors = validateValues(props);
   return valueErrors.length > 0
     ? valueErrors
-    : [...validateEnds(scope, props), ...validateVisibility(props), ...validateBatchSize(props)];
+    : [
+        ...validateEnds(scope, props),
+        ...validateVisibility(props),
+        ...validateBatchSize(props),
+        ...validateOptions(props),
+      ];
 }
 
 const timeoutRule =
@@ -24,9 +30,18 @@ const timeoutRule =
   "target, and a longer one needs a retry delay above the SQS maximum";
 
 const queueOrTopic = z.custom(
-  (end) => typeof end === "object" && end !== null && ("queueArn" in end || "topicArn" in end),
+  (end) => hasKey(end, "queueArn") || hasKey(end, "topicArn"),
   "must be a CDK queue or topic, such as Queue.fromQueueArn(…)",
 );
+
+const kmsKey = z.custom(
+  (value) => hasKey(value, "keyArn"),
+  "must be a CDK key, such as Key.fromKeyArn(…)",
+);
+
+function hasKey(value: unknown, key: string): boolean {
+  return typeof value === "object" && value !== null && key in value;
+}
 
 /** Props are checked at run time because Node runs a CDK app without checking its types. */
 const propsSchema = jmsBridgeSchema
@@ -36,6 +51,10 @@ const propsSchema = jmsBridgeSchema
     maxBatchSize: true,
     failureRetryInterval: true,
     addMessageIDInHeader: true,
+    selector: true,
+    maxRetries: true,
+    durable: true,
+    removed: true,
   })
   .extend({
     source: queueOrTopic,
@@ -43,6 +62,21 @@ const propsSchema = jmsBridgeSchema
     batchWindow: integerSchema("must be whole seconds from 0 to 300", 0, 300).optional(),
     timeoutSeconds: integerSchema(timeoutRule, 27, 447).optional(),
     headerEncoding: z.enum(["json", "base64"], "must be json or base64").optional(),
+    unmatched: z
+      .custom(
+        (value) => value === "dead-letter" || value === "discard" || hasKey(value, "queueArn"),
+        'must be a CDK queue, "dead-letter" or "discard"',
+      )
+      .optional(),
+    sourceKey: kmsKey.optional(),
+    targetKey: kmsKey.optional(),
+    targetRole: z
+      .custom(
+        (value) => hasKey(value, "roleArn"),
+        "must be a CDK role, such as Role.fromRoleArn(…)",
+      )
+      .optional(),
+    externalId: externalIdSchema.or(z.string().refine(Token.isUnresolved)).optional(),
   });
 
 function validateValues(props: JmsBridgeProps): readonly string[] {
@@ -57,15 +91,25 @@ function validateValues(props: JmsBridgeProps): readonly string[] {
   });
 }
 
+function validateOptions(props: JmsBridgeProps): readonly string[] {
+  const conflicts = findOptionConflicts(props, isTopic(props.source) ? "topic" : "plain-queue");
+  if (props.externalId !== undefined && !props.targetRole)
+    conflicts.push(["externalId", "needs `targetRole` as well"]);
+  return conflicts.map(([key, must]) => `${key} ${must}`);
+}
+
 function describeValue(value: unknown): string {
   if (value === undefined) return " is missing";
   return typeof value === "object" ? "" : ` ${JSON.stringify(value)}`;
 }
 
-function validateEnds(scope: Construct, { source, target }: JmsBridgeProps): readonly string[] {
+function validateEnds(
+  scope: Construct,
+  { source, target, unmatched }: JmsBridgeProps,
+): readonly string[] {
   const errors: string[] = [];
-  for (const [side, end] of Object.entries({ source, target }))
-    if (end.fifo) errors.push(`its ${side} is FIFO: JMS bridges do not support FIFO yet`);
+  if (typeof unmatched === "object" && unmatched.queueArn === getEndArn(source))
+    errors.push("its unmatched queue is its source: messages would loop forever");
   if (getEndArn(source) === getEndArn(target))
     errors.push("its target is its source: messages would loop forever");
   if (areDifferentRegions(Stack.of(scope).region, source.env.region))
@@ -83,7 +127,7 @@ function validateVisibility({
   batchWindow = 0,
 }: JmsBridgeProps): readonly string[] {
   const visibilitySeconds = readVisibilitySeconds(source);
-  const batchingSeconds = getMaxBatchingSeconds(batchWindow);
+  const batchingSeconds = getMaxBatchingSeconds(source.fifo ? 0 : batchWindow);
   const requiredSeconds = batchingSeconds + timeoutSeconds;
   if (visibilitySeconds === undefined || visibilitySeconds >= requiredSeconds) return [];
   return [
@@ -94,10 +138,11 @@ function validateVisibility({
 }
 
 function validateBatchSize({
+  source,
   maxBatchSize = 10,
   batchWindow = 0,
 }: JmsBridgeProps): readonly string[] {
-  return maxBatchSize > 10 && batchWindow < 1
+  return maxBatchSize > 10 && batchWindow < 1 && !source.fifo
     ? [`maxBatchSize ${maxBatchSize}: a batch of more than 10 needs a batchWindow of 1 s or more`]
     : [];
 }

@@ -1,6 +1,7 @@
 import type { ITopic } from "aws-cdk-lib/aws-sns";
 import type { IQueue } from "aws-cdk-lib/aws-sqs";
 import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import { groupBy } from "../../core/group-by.ts";
 import { getSendPermission, resolveBridgeTarget } from "../bridge/broker-bridge.ts";
 import type { Topology } from "../config/topology.ts";
@@ -8,6 +9,7 @@ import { allowRoles } from "../iam/policies.ts";
 
 interface BridgeTargets {
   readonly ingress: IQueue;
+  getFifoIngress(): IQueue;
   getTopic(name: string): ITopic;
 }
 
@@ -25,15 +27,16 @@ export function allowCrossAccountBridges(targets: BridgeTargets, topology: Topol
   );
   const bridgesByTargetArn = groupBy(
     crossAccountBridges,
-    ({ target }) => resolveBridgeTarget(topology, target).arn,
+    (bridge) => resolveBridgeTarget(topology, bridge).arn,
   );
   for (const [arn, bridges] of bridgesByTargetArn) {
     const roleArns = bridges.map(({ owner, name }) =>
       getAddresses(owner).roleArn(getBridgeRoleName(config.network, owner, name)),
     );
     const { destination } = bridges[0]?.target ?? {};
+    const ingress = isFifoName(arn) ? targets.getFifoIngress() : targets.ingress;
     const target =
-      destination?.kind === "topic" ? targets.getTopic(destination.name) : targets.ingress;
+      destination && arn.includes(":sns:") ? targets.getTopic(destination.name) : ingress;
     target.addToResourcePolicy(
       allowRoles({ actions: getSendPermission(arn).actions, resource: arn, roleArns }),
     );

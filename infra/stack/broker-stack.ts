@@ -281,7 +281,11 @@ export class BrokerStack extends Stack {
     const topology = this.#topology;
     const { config } = topology;
     allowCrossAccountBridges(
-      { ingress: this.resources.ingress, getTopic: (name) => this.topic(name).resource },
+      {
+        ingress: this.resources.ingress,
+        getFifoIngress: () => this.#ensureFifoResources().ingress,
+        getTopic: (name) => this.topic(name).resource,
+      },
       topology,
     );
     const sources = new Construct(this, "JmsBridgeSources");
@@ -296,11 +300,8 @@ export class BrokerStack extends Stack {
           bridge,
           timeoutSeconds,
         });
-        const { source, batchWindow } = bridge;
-        if (source.destination?.kind === "queue")
-          this.queue(source.destination.name).configureForLambda(timeoutSeconds, batchWindow);
         construct.node.addDependency(this.#destinations);
-        construct.transfer.start(sources, bridge.name);
+        construct.start(sources, (name) => this.queue(name));
         return construct;
       });
   }

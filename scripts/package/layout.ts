@@ -3,6 +3,7 @@ import manifest from "../../package.json" with { type: "json" };
 /** The source of each module that `exports` in package.json names. */
 export const libraryEntries: Readonly<Record<string, string>> = {
   client: "client/index.ts",
+  admin: "admin/index.ts",
   bridge: "bridge/index.ts",
   cdk: "infra/index.ts",
   core: "core/index.ts",

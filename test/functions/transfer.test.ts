@@ -8,12 +8,14 @@ import { aContext, aSqsRecord, createRecordingScheduler } from "./fixtures.ts";
 
 const ordersArn = "arn:aws:sqs:us-east-1:000000000000:orders";
 
-function setUpHandler(timeoutSeconds = 60) {
-  const bridge = createBridgeHarness();
+function setUpHandler(timeoutSeconds = 60, maxRetries = -1) {
+  const bridge = createBridgeHarness({ maxRetries });
   const redelivery = createRecordingScheduler();
   const observed: TransferOutcome[] = [];
   const retried: string[] = [];
   const observer: TransferObserver = {
+    commanded: () => {},
+    failed: (_, { lastError }) => void retried.push(`failed: ${lastError}`),
     transferred: (_, outcomes) => void observed.push(...outcomes),
     retried: (_, { found, why }) =>
       void retried.push(why === undefined ? found : `${found}: ${why}`),
@@ -89,6 +91,18 @@ describe("transfer handler", () => {
     world.getTargetBehaviour = () => "refuses";
     await handler(anEvent(['{"attempt":"x"}'], ordersArn), aContext());
     expect(retried).toEqual(["emptied", "target-away: denied"]);
+  });
+
+  test("reports once that the bridge has failed, and accepts a start", async () => {
+    const { handler, world, retried } = setUpHandler(60, 0);
+    world.getTargetBehaviour = () => "refuses";
+    await handler(anEvent(["a"]), aContext());
+    await handler(anEvent(['{"attempt":"x"}'], ordersArn), aContext());
+    expect(retried).toEqual(["failed: denied", "not-running"]);
+    expect(await handler({ command: "start" }, aContext())).toMatchObject({ state: "running" });
+    await expect(handler({ command: "halt" } as never, aContext())).rejects.toThrow(
+      /invalid request/,
+    );
   });
 
   test("retries for most of a short function timeout", async () => {

@@ -1,9 +1,12 @@
 import { toDestination } from "../../core/destination/destination.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import type { JmsBridge } from "../../core/jms-bridge/jms-bridge.ts";
+import { type ManagementRequest, manageBridge } from "../../core/jms-bridge/management/commands.ts";
+import { type BridgeStore, initialRecord } from "../../core/jms-bridge/management/record.ts";
 import type { TransferOutcome } from "../../core/jms-bridge/outcome.ts";
 import type { BridgePlan, BridgePorts, RetryRequest } from "../../core/jms-bridge/ports.ts";
 import { retryTarget } from "../../core/jms-bridge/retry.ts";
+import { zeroCounters } from "../../core/jms-bridge/state.ts";
 import { transferBatch } from "../../core/jms-bridge/transfer.ts";
 import type { ConsumedContext } from "../../core/message/decode/decode.ts";
 import { encodeBridged } from "../../core/message/encode/encode.ts";
@@ -20,7 +23,7 @@ import { Crash, type Disturbance, noDisturbance } from "./simulator/disturbance.
 /**
  * How the target responds to a send. `takes` accepts it. `hangs` times out without storing it, and
  * `deaf` stores it and then times out. The rest reject it: `refuses` denies access, `dislikes`
- * calls the message invalid, and `unreached` cannot connect.
+ * calls the message invalid, `full` throttles, and `unreached` cannot connect.
  */
 export type TargetBehaviour =
   | "takes"
@@ -29,10 +32,10 @@ export type TargetBehaviour =
   | "deaf"
   | "too-large"
   | "dislikes"
+  | "full"
   | "unreached";
 
-export interface BridgeHarnessOptions
-  extends Partial<Pick<JmsBridge, "qualityOfServiceMode" | "addMessageIDInHeader">> {
+export interface BridgeHarnessOptions extends Partial<JmsBridge> {
   /** Receives before the source queue dead-letters a message. @default 1 */
   readonly maxReceiveCount?: number;
   readonly source?: ConsumedContext;
@@ -79,7 +82,15 @@ export function createBridgeHarness({
     crashAfter: Number.POSITIVE_INFINITY,
   };
   const queues = createMemoryQueues(() => world.now, createIdSequence("id"));
-  for (const name of ["source", "target", "undelivered", "dead-letters", "orders", "source-dlq"])
+  for (const name of [
+    "source",
+    "target",
+    "undelivered",
+    "dead-letters",
+    "orders",
+    "source-dlq",
+    "unmatched",
+  ])
     queues.create(name);
   const newPublishId = createIdSequence("published");
   const topics = createMemoryTopics(queues, () => world.now, newPublishId, {
@@ -130,6 +141,12 @@ export function createBridgeHarness({
       failureRetryInterval: 5_000,
       target: toDestination("queue://target"),
       ...options,
+    },
+    store: createMemoryStore(),
+    queueInfo: {
+      countWaiting: async () => queues.peek("source").length,
+      countParked: async () => queues.peek("undelivered").length,
+      readMaxReceiveCount: async () => maxReceiveCount,
     },
     source,
     hash: sha256,
@@ -283,8 +300,27 @@ export function createBridgeHarness({
     left,
     poll,
     runUntil,
+    manage: (command: ManagementRequest["command"]) =>
+      manageBridge(ports, { command }, () => world.now),
     send: (body: string, attributes: WireMessage["attributes"] = {}) =>
       void queues.send("source", { body, attributes }),
+  };
+}
+
+function createMemoryStore(): BridgeStore {
+  let record = initialRecord;
+  const totals = { ...zeroCounters };
+  return {
+    read: async () => record,
+    update: async (change) => {
+      record = change(record);
+      return record;
+    },
+    addCounts: async (counts) => {
+      for (const name of Object.keys(totals) as (keyof typeof totals)[])
+        totals[name] += counts[name];
+    },
+    readCounters: async () => ({ ...totals }),
   };
 }
 
@@ -307,5 +343,6 @@ const sendResults: Readonly<Record<TargetBehaviour, SendResult>> = {
   deaf: { status: "silent", why: "no answer in 3 s" },
   "too-large": { status: "refused", cause: "too-large", why: "too large" },
   dislikes: { status: "refused", cause: "other", why: "invalid" },
+  full: { status: "refused", cause: "throttled", why: "throttled" },
   unreached: { status: "refused", cause: "unreached", why: "ECONNREFUSED" },
 };

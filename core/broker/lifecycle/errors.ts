@@ -33,8 +33,8 @@ export function describeBlockedUpdate(
     'give it "removed": true (a connector on both of its brokers), ' +
     "wait until its messages are consumed, moved or purged and its link has stopped " +
     "(about ten minutes), then delete it from the configuration. " +
-    "Remove a JMS bridge in one deployment: stop its producers, " +
-    "wait until its source and its own queues are empty, then delete it from the configuration. " +
+    'Remove a JMS bridge in the same way: give it "removed": true, ' +
+    "wait until its own queues are empty, then delete it from the configuration. " +
     'To delete these resources with their messages, set "removalPolicy": "destroy".'
   );
 }

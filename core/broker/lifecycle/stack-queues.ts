@@ -1,7 +1,7 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listFeedLanes } from "../../config/feeds.ts";
 import { hasFifoIngress, listLinkLanes } from "../../config/fifo-lanes.ts";
-import { readsTopic } from "../../config/jms-bridge.ts";
+import { getBridgeInputQueue } from "../../config/jms-bridge.ts";
 import type { Addresses } from "../../destination/addresses.ts";
 import { isExisting } from "../../destination/existing.ts";
 
@@ -20,6 +20,9 @@ export interface StackQueues {
 export function listStackQueues(config: BrokerConfig, addresses: Addresses): StackQueues {
   const { broker, connectors, consumers, jmsBridges = [] } = config;
   const hasFifo = hasFifoIngress(config);
+  const bridgeInputs = jmsBridges
+    .filter(({ owner }) => owner === broker)
+    .flatMap((bridge) => getBridgeInputQueue(bridge) ?? []);
   // A link has a standard lane and may have a FIFO lane. Each lane has its own queues.
   const listLanes = (localEnd: "from" | "to") =>
     connectors
@@ -31,9 +34,7 @@ export function listStackQueues(config: BrokerConfig, addresses: Addresses): Sta
       ...(hasFifo ? [addresses.ingressFifoQueue] : []),
       ...listFeedLanes(config).map(addresses.feedQueue),
       ...listLanes("to").map(({ from, name, fifo }) => addresses.inboundQueue(from, name, fifo)),
-      ...jmsBridges
-        .filter((bridge) => bridge.owner === broker && readsTopic(bridge))
-        .map(({ subscription }) => addresses.clientQueue(subscription)),
+      ...bridgeInputs.map(addresses.clientQueue),
     ],
     resting: [
       addresses.deadLettersQueue,
@@ -44,7 +45,9 @@ export function listStackQueues(config: BrokerConfig, addresses: Addresses): Sta
         .map(({ name }) => addresses.bridgeQueue(name, "undelivered")),
       ...listOwnedQueues(config).map(addresses.queue),
       ...consumers.flatMap(({ ownQueue }) =>
-        ownQueue === undefined ? [] : [addresses.clientQueue(ownQueue)],
+        ownQueue === undefined || bridgeInputs.includes(ownQueue)
+          ? []
+          : [addresses.clientQueue(ownQueue)],
       ),
     ],
   };

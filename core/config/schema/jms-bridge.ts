@@ -1,27 +1,38 @@
 import * as z from "zod";
-import { toDestination } from "../../destination/destination.ts";
-import { isFifo } from "../../destination/fifo.ts";
 import type { ObjectDescription } from "./concept.ts";
 import { destinationSchema, validateDestination } from "./destination-text.ts";
+import { selectorSchema } from "./selector-text.ts";
 import { booleanSchema, integerSchema, patternSchema } from "./values.ts";
 
 const nameRule = "must be a name of letters, digits, '_' and '-', up to 40 characters";
 const arnRule =
   "must be the ARN of an SQS queue or an SNS topic, such as " +
   "arn:aws:sqs:eu-west-1:123456789012:orders";
-const standardArnRule =
-  "must be the ARN of a queue or topic that is not FIFO: JMS bridges do not support FIFO yet";
+const intervalRule = "must be milliseconds from 1 to 900000, or -1 for no retries";
+const unmatchedRule = 'must be "dead-letter", "discard" or { "arn": … } of an SQS queue';
 const batchTimeRule = "must be -1, or milliseconds from 1 to 300000";
 const modes = ["AT_MOST_ONCE", "DUPLICATES_OK", "ONCE_AND_ONLY_ONCE"] as const;
 const durableIdRule = "must be a name of letters, digits, '.', '_' and '-', up to 40 characters";
 
-function findEndpointError(text: string): string | undefined {
-  const error = validateDestination(text);
-  if (error !== undefined) return error;
-  return isFifo(toDestination(text))
-    ? "must be a destination that is not FIFO: JMS bridges do not support FIFO yet"
-    : undefined;
-}
+const keySchema = patternSchema(
+  "must be the ARN of a KMS key, such as arn:aws:kms:eu-west-1:123456789012:key/1234abcd",
+  /^arn:aws[a-z-]*:kms:[a-z0-9-]+:\d{12}:key\/[\w-]+$/,
+)
+  .exactOptional()
+  .describe("With `arn`: the ARN of the KMS key that encrypts the queue or topic.");
+
+export const externalIdSchema = patternSchema(
+  "must be 2 to 256 letters, digits or characters of _+=,.@:/-",
+  /^[\w+=,.@:/-]{2,256}$/,
+);
+
+const unmatchedQueueSchema = z.strictObject({
+  arn: patternSchema(
+    "must be the ARN of an SQS queue",
+    /^arn:aws[a-z-]*:sqs:[a-z0-9-]+:\d{12}:[\w-]+(\.fifo)?$/,
+  ).describe("The ARN of an existing queue."),
+  encryptionKey: keySchema,
+});
 
 /** A bridge's source or target: a broker's destination, or an existing queue or topic. */
 const bridgeEndSchema = z.strictObject(
@@ -31,16 +42,25 @@ const bridgeEndSchema = z.strictObject(
       .trim()
       .optional()
       .describe("The broker that holds `destination`."),
-    destination: destinationSchema(findEndpointError)
+    destination: destinationSchema(validateDestination)
       .optional()
       .describe("A queue or topic. The broker's stack creates it."),
     arn: patternSchema(
       arnRule,
       /^arn:aws[a-z-]*:(sqs|sns):[a-z0-9-]+:\d{12}:[A-Za-z0-9_-]+(\.fifo)?$/,
     )
-      .regex(/(?<!\.fifo)$/, standardArnRule)
       .optional()
       .describe("The ARN of an existing queue or topic, instead of `broker` and `destination`."),
+    encryptionKey: keySchema,
+    roleArn: patternSchema(
+      "must be the ARN of an IAM role, such as arn:aws:iam::123456789012:role/archive-writer",
+      /^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]+$/,
+    )
+      .exactOptional()
+      .describe("With a target's `arn`: the role that the bridge assumes to send."),
+    externalId: externalIdSchema
+      .exactOptional()
+      .describe("The external id that `roleArn` requires."),
   },
   "must be an object: { broker, destination } or { arn }",
 );
@@ -79,18 +99,42 @@ export const jmsBridgeSchema = z.strictObject(
         "Milliseconds to wait for a full batch, rounded up to seconds. " +
           "-1 means Lambda's maximum of 300 seconds.",
       ),
-    failureRetryInterval: integerSchema("must be milliseconds from 1 to 900000", 1, 900_000)
+    failureRetryInterval: z
+      .union([z.literal(-1), integerSchema(intervalRule, 1, 900_000)], intervalRule)
       .default(5_000)
       .describe(
-        "Milliseconds between retries while the target is unavailable, rounded up to seconds.",
+        "Milliseconds between retries while the target is unavailable, rounded up to seconds. " +
+          "-1 means no retries.",
       ),
-    maxRetries: z
-      .literal(-1, "must be -1 (retry indefinitely): SpanMQ does not support a retry limit yet")
+    maxRetries: integerSchema(
+      "must be a whole number up to 2147483647, or -1 for no limit",
+      -1,
+      2 ** 31 - 1,
+    )
       .default(-1)
-      .describe("Only -1 is supported: retry indefinitely."),
+      .describe("Failed retries before the bridge enters the `failed` state. -1 means no limit."),
+    selector: selectorSchema().optional().describe("Bridge only the messages that match."),
+    unmatched: z
+      .union([z.enum(["dead-letter", "discard"]), unmatchedQueueSchema], unmatchedRule)
+      .optional()
+      .describe(
+        "Where the other messages go. Required with a `selector` on a queue given by `arn`.",
+      ),
+    durable: booleanSchema()
+      .optional()
+      .describe(
+        "For a topic source. If false, messages published while the bridge is stopped or failed " +
+          "are discarded. Default: true.",
+      ),
+    removed: booleanSchema()
+      .optional()
+      .describe("Take no new messages, and deliver those that the bridge already holds."),
     addMessageIDInHeader: booleanSchema()
       .default(false)
-      .describe("List the message ids of all hops in the property AMQ_BRIDGE_MSG_ID_LIST."),
+      .describe(
+        "List the message ids of all hops in the properties AMQ_BRIDGE_MSG_ID_LIST and " +
+          "ACTIVEMQ_BRIDGE_MSG_ID_LIST.",
+      ),
   },
   "must be an object: a JMS bridge",
 );
@@ -112,8 +156,11 @@ export const bridgeEndConcept: ObjectDescription = {
 export const jmsBridgeConcept: ObjectDescription = {
   label: "a JMS bridge",
   keys: Object.keys(jmsBridgeSchema.shape),
+  instead: {
+    started: "run `spanmq bridge stop` or `start` instead; the state survives deployments",
+    paused: "run `spanmq bridge pause` or `resume` instead; the state survives deployments",
+  },
   unsupportedKeys: {
-    planned: ["selector", "removed", "started", "paused"],
     "meaningless-on-aws": [
       "sourceConnectionFactoryFactory",
       "targetConnectionFactoryFactory",

@@ -22,6 +22,9 @@ export function validateBridges(input: unknown, distance: EditDistance): readonl
       ...validateEnd(input, readKey(bridge, "target"), [...path, "target"], distance),
       ...validateDistinctEnds(bridge, path),
       ...validateSubscription(bridge, path),
+      ...validateOptions(bridge, path),
+      ...validateAccess(bridge, path),
+      ...validateUnmatchedRoute(bridges, bridge, path),
       ...validateOwner(input, bridge, path),
     ];
   });
@@ -107,6 +110,105 @@ function validateSubscription(bridge: unknown, path: KeyPath): readonly ConfigFa
     ? `needs \`${missing}\` as well: together they name a durable subscription`
     : "applies only when the source is a broker's topic; remove it";
   return presentKeys.map((key) => invalidValue([...path, key], readKey(bridge, key), must));
+}
+
+function validateOptions(bridge: unknown, path: KeyPath): ConfigFault[] {
+  const kind = getSourceKind(readKey(bridge, "source"));
+  if (kind === undefined) return [];
+  return findOptionConflicts(bridge, kind).map(([key, must]) =>
+    invalidValue([...path, key], readKey(bridge, key), must),
+  );
+}
+
+type SourceKind = "topic" | "broker-queue" | "plain-queue";
+
+function getSourceKind(source: unknown): SourceKind | undefined {
+  const arn = readString(source, "arn");
+  if (arn !== undefined) return arn.split(":")[2] === "sns" ? "topic" : "plain-queue";
+  const parsed = parseDestination(readString(source, "destination") ?? "");
+  if ("fault" in parsed) return undefined;
+  return parsed.kind === "topic" ? "topic" : "broker-queue";
+}
+
+/** Finds options that contradict each other, in the network file or in the construct's props. */
+export function findOptionConflicts(
+  bridge: unknown,
+  sourceKind: SourceKind,
+): (readonly [key: string, must: string])[] {
+  const conflicts: [string, string][] = [];
+  const has = (key: string) => readKey(bridge, key) !== undefined;
+  const needsUnmatched =
+    sourceKind === "plain-queue" && Boolean(readString(bridge, "selector")?.trim());
+  if (needsUnmatched && !has("unmatched"))
+    conflicts.push([
+      "selector",
+      "needs `unmatched` as well, because SQS cannot leave the other messages in the queue: " +
+        'set it to another queue, "dead-letter" or "discard"',
+    ]);
+  if (!needsUnmatched && has("unmatched"))
+    conflicts.push(["unmatched", "applies only with a `selector` on a plain SQS queue; remove it"]);
+  if (readKey(bridge, "durable") === false && (sourceKind !== "topic" || has("subscriptionName")))
+    conflicts.push([
+      "durable",
+      "can be false only for a topic source without a `subscriptionName`",
+    ]);
+  const maxRetries = readKey(bridge, "maxRetries");
+  if (
+    readKey(bridge, "failureRetryInterval") === -1 &&
+    typeof maxRetries === "number" &&
+    maxRetries > 0
+  )
+    conflicts.push([
+      "maxRetries",
+      "needs a `failureRetryInterval` other than -1, which means no retries",
+    ]);
+  return conflicts;
+}
+
+function validateAccess(bridge: unknown, path: KeyPath): ConfigFault[] {
+  return ["source", "target"].flatMap((side) =>
+    ["encryptionKey", "roleArn", "externalId"].flatMap((key) => {
+      const end = readKey(bridge, side);
+      const value = readKey(end, key);
+      const must = value === undefined ? undefined : findAccessError(end, side, key);
+      return must === undefined ? [] : [invalidValue([...path, side, key], value, must)];
+    }),
+  );
+}
+
+function findAccessError(end: unknown, side: string, key: string): string | undefined {
+  if (readKey(end, "arn") === undefined)
+    return "applies only with `arn`, because brokers grant access themselves; remove it";
+  if (key === "encryptionKey") return undefined;
+  if (side === "source")
+    return (
+      "applies only to a target, because Lambda reads a source with the bridge's own role; " +
+      "allow that role in the source's resource policy"
+    );
+  return readKey(end, "roleArn") === undefined ? "needs `roleArn` as well" : undefined;
+}
+
+/** Unmatched messages are passed on unchanged, so no bridge could tell that they are looping. */
+function validateUnmatchedRoute(
+  bridges: readonly unknown[],
+  bridge: unknown,
+  path: KeyPath,
+): ConfigFault[] {
+  const readEnd = (entry: unknown, key: string) => getEndKey(readKey(entry, key));
+  const first = readEnd(bridge, "unmatched");
+  if (first === undefined) return [];
+  const reached = new Set([first]);
+  for (const end of reached) {
+    const readers = bridges.filter((entry) => readEnd(entry, "source") === end);
+    const outputs = readers.flatMap((entry) => [
+      readEnd(entry, "target"),
+      readEnd(entry, "unmatched"),
+    ]);
+    for (const output of outputs) if (output !== undefined) reached.add(output);
+  }
+  if (!reached.has(readEnd(bridge, "source") ?? "")) return [];
+  const message = "must not be the source or lead back to it, or messages would loop forever";
+  return [invalidValue([...path, "unmatched", "arn"], first, message)];
 }
 
 /** Checks that some broker can run the bridge, and that the resulting role name fits. */

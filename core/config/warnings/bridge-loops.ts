@@ -34,6 +34,26 @@ export function findBridgeLoops(
 }
 
 /**
+ * True if links already carry a bridge's topic to its target and back. The target's broker then
+ * gets each message twice, and must be able to recognise the bridged copy.
+ */
+export function parallelsLink(
+  { source, target }: JmsBridgeConfig,
+  connectors: readonly NetworkConnector[],
+): boolean {
+  // Only a direct connector gives the target's broker the key with which the bridge signs.
+  const isLinked = connectors.some(
+    ({ from, to }) => from === source.broker && to === target.broker,
+  );
+  return (
+    source.destination?.kind === "topic" &&
+    isLinked &&
+    canReach(source, target, connectors) &&
+    canReach(target, source, connectors)
+  );
+}
+
+/**
  * True if a message sent to `target` can reach `source`. A bridge counts as a consumer of its
  * source, and its output has no record of visited brokers, so the network routes that output like
  * any new message.

@@ -16,9 +16,10 @@ export function findBridgeWarnings(
       ...checkTargetLinked(bridge, connectors),
       ...checkTargetRemoved(bridge, brokers),
     ]),
-    ...findBridgeLoops(bridges, connectors).map(
-      (loop) => ({ warning: "bridge-loop", bridges: loop }) as const,
-    ),
+    ...findBridgeLoops(
+      bridges.filter(({ removed }) => !removed),
+      connectors,
+    ).map((loop) => ({ warning: "bridge-loop", bridges: loop }) as const),
   ];
 }
 
@@ -45,10 +46,10 @@ function checkTargetLinked(
 
 /** A bridge keeps filling its target, so a target that is being removed may never empty. */
 function checkTargetRemoved(
-  { name, target }: JmsBridgeConfig,
+  { name, target, removed }: JmsBridgeConfig,
   brokers: readonly BrokerDefinition[],
 ): ConfigWarning[] {
-  if (target.broker === undefined) return [];
+  if (target.broker === undefined || removed) return [];
   const destination = toDestinationKey(target.destination);
   const isRemoved = brokers
     .find(({ id }) => id === target.broker)

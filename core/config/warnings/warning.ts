@@ -141,8 +141,9 @@ function formatWarning(warning: ConfigWarning): string {
       );
     case "bridge-loop":
       return (
-        `jmsBridges ${warning.bridges.join(", ")}: messages return to the source with a new id ` +
-        "and can loop forever, incurring charges. Choose another target, or add it to " +
+        `jmsBridges ${warning.bridges.join(", ")}: messages return to the source. SpanMQ ` +
+        "drops these echoes, or dead-letters them between queues. If the loop is not " +
+        "intended, choose another target, or add it to " +
         "excludedDestinations on the connector that leads back"
       );
     case "unread-key":

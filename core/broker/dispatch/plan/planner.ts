@@ -16,6 +16,7 @@ import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { DepthEstimates } from "../../../ports/queues.ts";
 import type { Counters, StateStore, ViewReader } from "../../../ports/state.ts";
 import { evaluateAdmission } from "../../../routing/admission.ts";
+import { isBridgeEcho, withoutReturnLinks } from "../../../routing/bridged.ts";
 import { withExpiryCheck } from "../../../routing/expiry.ts";
 import { type FifoBlockers, planFifoRoute } from "../../../routing/fifo.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
@@ -184,6 +185,8 @@ function routeMessage(context: PlanningContext, routable: RoutableMessage): Rout
     now,
   });
   if (rejectionPlan) return { route: "plan", plan: rejectionPlan };
+  if (inboundConnector && isBridgeEcho(message, config, context.hash))
+    return { route: "plan", plan: { plan: "drop", reason: "echo" } };
 
   const view = context.views.get(toDestinationKey(destination));
   if (!view) return { route: "plan", plan: planUnknownDestination(config, destination) };
@@ -203,9 +206,10 @@ function prepareQueueRoute(
   const { now } = context;
   const { message, arrivedAt } = routable;
   const policy = context.getPolicy(message.destination);
+  const onwardView = withoutReturnLinks(message, fullView, context.config, context.hash);
   // Replay returns a message to a broker that it has visited. With `selectorAware`, that decision
   // considers only the consumers whose selectors match the message.
-  const matchingView = filterViewForMessage(message, fullView);
+  const matchingView = filterViewForMessage(message, onwardView);
   const replayView = policy.selectorAware ? matchingView : fullView;
   const options = {
     connectors: context.config.connectors,

@@ -1,0 +1,99 @@
+import { InvokeCommand, type LambdaClient } from "@aws-sdk/client-lambda";
+import { createLambdaClients } from "../../aws/shared/clients.ts";
+import type { AwsSetup } from "../../aws/shared/setup.ts";
+import { resolveAwsSetup } from "../../client/shared/aws-config.ts";
+import { requireOptions, SpanMqError } from "../../client/shared/errors.ts";
+import type { AwsOptions } from "../../client/shared/options.ts";
+import type { BridgeStatus, ManagementRequest } from "../../core/jms-bridge/management/commands.ts";
+
+/**
+ * Manages one deployed JMS bridge. Every method returns the resulting status and is safe to repeat.
+ * A method rejects with `BRIDGE_NOT_FOUND` or `BRIDGE_COMMAND_FAILED`.
+ */
+export interface BridgeControl {
+  status(): Promise<BridgeStatus>;
+  /** Starts a stopped or failed bridge. It does not end a pause. */
+  start(): Promise<BridgeStatus>;
+  /** Batches that are already being sent finish. No other batch is sent once this has resolved. */
+  stop(): Promise<BridgeStatus>;
+  /** Like `stop`, but a non-durable topic subscription keeps collecting messages. */
+  pause(): Promise<BridgeStatus>;
+  resume(): Promise<BridgeStatus>;
+}
+
+export interface BridgeFunctionOptions extends AwsOptions {
+  /** The name or ARN of the bridge's Lambda function: `functionName` of the construct. */
+  readonly functionName: string;
+}
+
+/**
+ * Manages a bridge that the `JmsBridge` construct deployed.
+ *
+ * @example
+ * const bridge = await connectBridgeFunction({ functionName, region: "us-east-1" });
+ * await bridge.pause();
+ */
+export async function connectBridgeFunction(
+  options: BridgeFunctionOptions,
+): Promise<BridgeControl> {
+  requireOptions("connectBridgeFunction", options);
+  const { functionName } = options;
+  if (typeof functionName !== "string" || functionName === "") {
+    throw new SpanMqError("functionName is missing: pass that of the JmsBridge construct", {
+      code: "INVALID_ARGUMENT",
+    });
+  }
+  const region = functionName.startsWith("arn:") ? functionName.split(":")[3] : undefined;
+  return createBridgeControl(
+    await resolveAwsSetup({ ...options, ...(region && { region }) }),
+    functionName,
+  );
+}
+
+/** The timeout allows for a cold start. */
+const invokeLimits = { requestTimeout: 20_000, maxAttempts: 3 };
+
+export function createBridgeControl(setup: AwsSetup, functionName: string): BridgeControl {
+  const lambda = createLambdaClients(setup, invokeLimits)(setup.region);
+  const send = (command: ManagementRequest["command"]) => invoke(lambda, functionName, { command });
+  return {
+    status: () => send("status"),
+    start: () => send("start"),
+    stop: () => send("stop"),
+    pause: () => send("pause"),
+    resume: () => send("resume"),
+  };
+}
+
+async function invoke(
+  lambda: LambdaClient,
+  functionName: string,
+  request: ManagementRequest,
+): Promise<BridgeStatus> {
+  const { Payload, FunctionError } = await lambda
+    .send(new InvokeCommand({ FunctionName: functionName, Payload: JSON.stringify(request) }))
+    .catch((cause: Error) => {
+      throw toInvokeError(functionName, cause);
+    });
+  const response = JSON.parse(Payload?.transformToString() || "null");
+  if (!FunctionError && response?.counters) return response;
+  throw new SpanMqError(
+    `${functionName} did not complete "${request.command}" ` +
+      `(${response?.errorMessage ?? "it returned no bridge status"}). ` +
+      "Try again, and check that it is a bridge deployed with SpanMQ 0.2 or later.",
+    { code: "BRIDGE_COMMAND_FAILED" },
+  );
+}
+
+function toInvokeError(functionName: string, cause: Error): SpanMqError {
+  if (cause.name === "ResourceNotFoundException") {
+    return new SpanMqError(
+      `no function ${functionName}: check the name and region, or deploy the bridge`,
+      { code: "BRIDGE_NOT_FOUND", cause },
+    );
+  }
+  return new SpanMqError(`could not invoke ${functionName}: ${cause.message}`, {
+    code: "BRIDGE_COMMAND_FAILED",
+    cause,
+  });
+}

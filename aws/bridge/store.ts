@@ -1,0 +1,123 @@
+import { randomInt } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import {
+  type AttributeValue,
+  type DynamoDBClient,
+  GetItemCommand,
+  PutItemCommand,
+  UpdateItemCommand,
+} from "@aws-sdk/client-dynamodb";
+import { getBridgeKey } from "../../core/delivery/claim-keys.ts";
+import {
+  type BridgeRecord,
+  type BridgeStore,
+  initialRecord,
+} from "../../core/jms-bridge/management/record.ts";
+import { type BridgeCounters, zeroCounters } from "../../core/jms-bridge/state.ts";
+
+export interface BridgeStoreOptions {
+  readonly dynamo: DynamoDBClient;
+  /** The audit table, which every bridge has. These rows have no expiry time. */
+  readonly table: string;
+  readonly bridge: string;
+  readonly onCountsLost: (error: Error) => void;
+}
+
+/** DynamoDB allows 1,000 writes per second to one row, and every batch makes one. */
+const counterRows = 8;
+const maxWriteAttempts = 10;
+
+/** Stores a deployed JMS bridge's state and counters. */
+export function createBridgeStore(options: BridgeStoreOptions): BridgeStore {
+  return {
+    read: async () => (await readRecord(options)).record,
+    update: (change) => updateRecord(options, change),
+    addCounts: (counts) => addCounts(options, counts).catch(options.onCountsLost),
+    readCounters: () => readCounters(options),
+  };
+}
+
+async function readRecord(
+  options: BridgeStoreOptions,
+): Promise<{ readonly record: BridgeRecord; readonly revision: number }> {
+  const { v, rev } = await readRow(options, getBridgeKey(options.bridge, "state"));
+  return { record: v?.S ? JSON.parse(v.S) : initialRecord, revision: Number(rev?.N ?? 0) };
+}
+
+async function updateRecord(
+  options: BridgeStoreOptions,
+  change: (record: BridgeRecord) => BridgeRecord,
+): Promise<BridgeRecord> {
+  for (let attempt = 0; attempt < maxWriteAttempts; attempt += 1) {
+    const { record, revision } = await readRecord(options);
+    const changed = change(record);
+    if (isDeepStrictEqual(changed, record) || (await tryWrite(options, changed, revision)))
+      return changed;
+  }
+  throw new Error(`the state of bridge ${options.bridge} keeps changing: try again`);
+}
+
+async function tryWrite(
+  { dynamo, table, bridge }: BridgeStoreOptions,
+  record: BridgeRecord,
+  revision: number,
+): Promise<boolean> {
+  const value = { S: JSON.stringify(record) };
+  const next = { N: String(revision + 1) };
+  const command = new PutItemCommand({
+    TableName: table,
+    Item: { claim: { S: getBridgeKey(bridge, "state") }, v: value, rev: next },
+    // The last term accepts an SDK retry of a write whose response was lost.
+    ConditionExpression: "attribute_not_exists(rev) OR rev = :read OR (rev = :next AND v = :value)",
+    ExpressionAttributeValues: { ":read": { N: String(revision) }, ":next": next, ":value": value },
+  });
+  try {
+    await dynamo.send(command);
+    return true;
+  } catch (error) {
+    if ((error as Error).name === "ConditionalCheckFailedException") return false;
+    throw error;
+  }
+}
+
+/** Ends a slow write early, so that counting cannot make a finished batch time out. */
+const countTimeoutMs = 2_000;
+
+async function addCounts(
+  { dynamo, table, bridge }: BridgeStoreOptions,
+  counts: BridgeCounters,
+): Promise<void> {
+  const changed = Object.entries(counts).filter(([, count]) => count > 0);
+  if (changed.length === 0) return;
+  const command = new UpdateItemCommand({
+    TableName: table,
+    Key: { claim: { S: getBridgeKey(bridge, "counters", String(randomInt(counterRows))) } },
+    UpdateExpression: `ADD ${changed.map(([name]) => `${name} :${name}`).join(", ")}`,
+    ExpressionAttributeValues: Object.fromEntries(
+      changed.map(([name, count]) => [`:${name}`, { N: String(count) }]),
+    ),
+  });
+  await dynamo.send(command, { abortSignal: AbortSignal.timeout(countTimeoutMs) });
+}
+
+async function readCounters(options: BridgeStoreOptions): Promise<BridgeCounters> {
+  const rows = await Promise.all(
+    Array.from({ length: counterRows }, (_, index) =>
+      readRow(options, getBridgeKey(options.bridge, "counters", String(index))),
+    ),
+  );
+  const totals = { ...zeroCounters };
+  for (const name of Object.keys(totals) as (keyof BridgeCounters)[])
+    totals[name] = rows.reduce((sum, row) => sum + Number(row[name]?.N ?? 0), 0);
+  return totals;
+}
+
+async function readRow(
+  { dynamo, table }: BridgeStoreOptions,
+  key: string,
+): Promise<Record<string, AttributeValue>> {
+  const { Item = {} } = await dynamo.send(
+    new GetItemCommand({ TableName: table, Key: { claim: { S: key } }, ConsistentRead: true }),
+  );
+  return Item;
+}
