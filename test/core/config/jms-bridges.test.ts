@@ -111,11 +111,6 @@ describe("reports each bridge error in one line", () => {
       says: `\`${at}.maxBatchsize\` (10): no such key; did you mean \`maxBatchSize\`?`,
     },
     {
-      rule: "a selector",
-      bridge: { selector: "a = 1" },
-      says: `\`${at}.selector\` ("a = 1"): SpanMQ does not support this setting yet; remove it`,
-    },
-    {
       rule: "a connection setting",
       bridge: { failoverTimeout: 1 },
       says: `\`${at}.failoverTimeout\` (1): this ActiveMQ setting does not apply on AWS; remove it`,
@@ -124,11 +119,6 @@ describe("reports each bridge error in one line", () => {
       rule: "a user name on an endpoint",
       bridge: { target: { arn, user: "u" } },
       says: `\`${at}.target.user\` ("u"): this ActiveMQ setting does not apply on AWS; remove it`,
-    },
-    {
-      rule: "a number of retries",
-      bridge: { maxRetries: 3 },
-      says: `\`${at}.maxRetries\` (3): must be -1 (retry indefinitely): SpanMQ does not support a retry limit yet`,
     },
     {
       rule: "a batch time of 0",
@@ -154,16 +144,6 @@ describe("reports each bridge error in one line", () => {
       rule: "a pattern as an endpoint",
       bridge: { source: { broker: "us", destination: "orders.>" } },
       says: `\`${at}.source.destination\` ("orders.>"): must be one destination: wildcards work only in filters, consume() and subscribe()`,
-    },
-    {
-      rule: "a FIFO destination of a broker",
-      bridge: { target: { broker: "eu", destination: "queue://orders.fifo" } },
-      says: `\`${at}.target.destination\` ("queue://orders.fifo"): must be a destination that is not FIFO: JMS bridges do not support FIFO yet`,
-    },
-    {
-      rule: "a FIFO queue",
-      bridge: { target: { arn: `${arn}.fifo` } },
-      says: `\`${at}.target.arn\` ("${arn}.fifo"): must be the ARN of a queue or topic that is not FIFO: JMS bridges do not support FIFO yet`,
     },
     {
       rule: "a malformed ARN",

@@ -407,20 +407,9 @@ describe("the JmsBridge construct", () => {
   });
 
   const stack = new Stack(anApp(), "Refused", { env: { region: "us-east-1", account: usAccount } });
-  const fifoNetwork = Queue.fromQueueArn(stack, "Ordered", `${archive}.fifo`);
   const plain = Queue.fromQueueArn(stack, "Plain", archive);
   const orders = new Queue(stack, "Orders");
   test.for<{ rule: string; props: Readonly<Record<string, unknown>>; message: RegExp }>([
-    {
-      rule: "a FIFO source",
-      props: { source: fifoNetwork },
-      message: /its source is FIFO: JMS bridges do not support FIFO yet/,
-    },
-    {
-      rule: "a FIFO target",
-      props: { target: fifoNetwork },
-      message: /its target is FIFO: JMS bridges do not support FIFO yet/,
-    },
     {
       rule: "an invalid name",
       props: { name: "a|b" },
@@ -464,8 +453,8 @@ describe("the JmsBridge construct", () => {
     },
     {
       rule: "an unknown key",
-      props: { selector: "a = 1" },
-      message: /selector: no such key; the construct has name, .*batchWindow/,
+      props: { filter: "a = 1" },
+      message: /filter: no such key; the construct has name, .*batchWindow/,
     },
     {
       rule: "an ARN as an end",

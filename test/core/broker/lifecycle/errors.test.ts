@@ -30,11 +30,11 @@ describe("the refusal message", () => {
     expect(message).toContain('"removalPolicy": "destroy"');
   });
 
-  test("for a deployment explains how to remove a JMS bridge, which has no `removed` key", () => {
+  test("for a deployment explains how to remove a JMS bridge", () => {
     const parked = [{ queue: "spanmq-orders-us-sys-bridge-archive-undelivered", messages: 3 }];
     expect(describeBlockedUpdate(us, { running: [], left: parked })).toContain(
-      "Remove a JMS bridge in one deployment: stop its producers, " +
-        "wait until its source and its own queues are empty, " +
+      'Remove a JMS bridge in the same way: give it "removed": true, ' +
+        "wait until its own queues are empty, " +
         "then delete it from the configuration. ",
     );
   });
