@@ -9,9 +9,11 @@ const exampleNetwork = `{
   "$schema": "./node_modules/spanmq/docs/network.schema.json",
   // Network and broker names are part of every AWS resource name. Choose them before you deploy.
   "network": "orders",
+  // With these policies, a message that a consumer fails on is redelivered after 1, 5, 25, 125 and
+  // 625 seconds. It then moves to the queue ActiveMQ.DLQ.
   "brokers": {
-    "us": { "region": "us-east-1", "queues": ["orders.new"], "topics": ["prices"] },
-    "eu": { "region": "eu-west-1", "queues": ["orders.new"], "topics": ["prices"] }
+    "us": ${renderBroker("us-east-1")},
+    "eu": ${renderBroker("eu-west-1")}
   },
   // A message crosses a link when the other side has a consumer for it. SpanMQ clients announce
   // themselves. For a plain SQS or SNS consumer, add this to its broker:
@@ -55,6 +57,24 @@ export function findInstallSource(packageRoot: string, directory: string): strin
   if (source.startsWith("file:"))
     return `file:${relative(directory, resolve(hostProject, source.slice("file:".length)))}`;
   return /^(git(\+\w+)?|github|gitlab|bitbucket|https):/.test(source) ? source : undefined;
+}
+
+function renderBroker(region: string): string {
+  return `{
+      "region": "${region}",
+      "queues": ["orders.new"],
+      "topics": ["prices"],
+      "destinationPolicies": [
+        {
+          "destination": "queue://>",
+          "redeliveryPolicy": { "maximumRedeliveries": 5, "useExponentialBackOff": true }
+        },
+        {
+          "destination": "topic://>",
+          "redeliveryPolicy": { "maximumRedeliveries": 5, "useExponentialBackOff": true }
+        }
+      ]
+    }`;
 }
 
 function renderApp(networkFile: string): string {

@@ -1,6 +1,7 @@
 import { createVerifier, sha256 } from "../aws/crypto/keys.ts";
+import { createDeliveryCounts } from "../aws/dynamodb/delivery-counts.ts";
 import { createAddressResolver } from "../aws/shared/addresses.ts";
-import { createSnsClients, createSqsClients } from "../aws/shared/clients.ts";
+import { createDynamoClients, createSnsClients, createSqsClients } from "../aws/shared/clients.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
 import { listBridgeOwners } from "../core/broker/bridge-owners.ts";
 import { topicEncoding } from "../core/broker/header-encoding.ts";
@@ -33,6 +34,10 @@ export async function openContext(
     config,
     addresses,
     stateStore,
+    deliveryCounts: createDeliveryCounts({
+      dynamo: createDynamoClients(setup)(setup.region),
+      table: addresses.own.auditTable,
+    }),
     events: createEventSender({ addressResolver: async () => addresses, sqs, peerSqs: () => sqs }),
     getTopicEncoding: trackTopicEncoding(stateStore, topicEncoding(broker)),
     verify: createVerifier(keys),

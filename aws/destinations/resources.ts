@@ -59,6 +59,10 @@ export function createResourceManager({
         }),
       });
       if (resource.make === "own-queue") await allowExistingTopics(sqs, addresses, endpoint);
+      if (resource.make === "destination" && resource.visibilitySeconds !== undefined) {
+        const Attributes = { VisibilityTimeout: String(resource.visibilitySeconds) };
+        await sqs.send(new SetQueueAttributesCommand({ QueueUrl: endpoint.url, Attributes }));
+      }
     },
 
     remove: async (resource) => {

@@ -5,6 +5,7 @@ import { browseBacklog } from "../../core/broker/backlog/browse.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isPattern } from "../../core/destination/filter.ts";
+import { hasSqsRedrive } from "../../core/redelivery/sqs-redrive.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { BrowseOptions } from "../shared/options.ts";
@@ -39,6 +40,13 @@ export async function browseQueue(
   };
   const messages: ReceivedMessage[] = [];
   for (const part of splitComposite(queue)) {
+    if (hasSqsRedrive(config, part)) {
+      throw new SpanMqError(
+        `${toDestinationKey(part)} has a declared consumer and a redelivery limit, and SQS ` +
+          "counts browsing as a delivery: set maximumRedeliveries to -1 to browse it",
+        { code: "BROWSE_UNSAFE" },
+      );
+    }
     const request = { queue: part, maxMessages, ...(selector !== undefined && { selector }) };
     const result = await browseBacklog(
       ports,

@@ -3,10 +3,10 @@ import { type AddressResolver, getQueueEndpoint } from "../../aws/shared/address
 import { toQueueFields } from "../../aws/shared/codec.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
-import type { Message, TransportRecord } from "../../core/message/message.ts";
+import type { Message, TransportRecord, WireMessage } from "../../core/message/message.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
-import { encodeExpiryReport } from "../../core/routing/expiry.ts";
+import { encodeConsumerReport, encodeExpiryReport } from "../../core/routing/expiry.ts";
 
 interface ExpiryContext {
   readonly config: BrokerConfig;
@@ -34,7 +34,26 @@ export async function reportExpired(
     policy,
     durable && formatSubscriptionName(durable),
   );
-  if (!wire) return;
+  if (wire) await sendToIngress({ addresses, sqs }, wire);
+}
+
+/** Like `reportExpired`, for a message that has used up its deliveries. */
+export async function reportExhausted(
+  context: ExpiryContext,
+  { durable }: ConsumerSpec,
+  record: TransportRecord,
+  message: Message,
+  failure: string,
+): Promise<void> {
+  const subscription = durable && formatSubscriptionName(durable);
+  const report = { reason: "redelivery-limit", subscription, failure };
+  await sendToIngress(context, encodeConsumerReport(record, message, report));
+}
+
+async function sendToIngress(
+  { addresses, sqs }: Omit<ExpiryContext, "config">,
+  wire: WireMessage,
+): Promise<void> {
   const { url } = getQueueEndpoint(addresses.own, addresses.own.ingressQueue);
   await sqs.send(new SendMessageCommand({ QueueUrl: url, ...toQueueFields(wire) }));
 }

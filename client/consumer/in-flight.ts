@@ -11,6 +11,8 @@ const maxHiddenMs = (12 * 60 - 1) * 60_000;
 const heartbeatDelayMs = 200;
 
 export interface InFlightOptions {
+  /** Set if the receive overrode the queue's visibility timeout. */
+  readonly visibilitySeconds?: number | undefined;
   readonly maxExtensionMs?: number | undefined;
   readonly onProblem: (problem: Error) => void;
 }
@@ -80,7 +82,8 @@ export class InFlightMessage {
       this.#receivedAt + Math.min(this.#options.maxExtensionMs ?? maxHiddenMs, maxHiddenMs);
     await sleep(heartbeatDelayMs, signal);
     if (signal.aborted) return;
-    this.#visibilityMs = Math.max(1, await this.#queue.getVisibilitySeconds()) * 1_000;
+    const seconds = this.#options.visibilitySeconds ?? (await this.#queue.getVisibilitySeconds());
+    this.#visibilityMs = Math.max(1, seconds) * 1_000;
     let attemptedAt = this.#receivedAt;
     for (;;) {
       await sleep(Math.max(0, attemptedAt + this.#visibilityMs / 3 - Date.now()), signal);

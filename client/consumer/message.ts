@@ -26,10 +26,11 @@ export interface ReceivedMessage {
   readonly brokerPath: readonly string[];
   /**
    * JMSXDeliveryCount: how often the message was received from this queue, including this time.
-   * Browsing and the broker's own scans of the queue also count.
+   * Browsing and the broker's own scans of the queue also count, unless the destination has a
+   * redelivery policy.
    */
   readonly deliveryCount: number;
-  /** JMSRedelivered: whether `deliveryCount` is greater than 1. */
+  /** JMSRedelivered: whether the message may have been delivered before. */
   readonly redelivered: boolean;
   /** When the message was sent, in milliseconds since the epoch. */
   readonly timestamp: number;
@@ -45,7 +46,9 @@ export interface ReceivedMessage {
   readonly groupSequence?: number;
   /** JMSXUserID, as the producer set it. SpanMQ does not authenticate it. */
   readonly userId?: string;
-  /** Distinguishes the dead letters and redrives of one expired message, which share its `id`. */
+  /** Where a dead letter, or the copy that a virtual destination made, was first sent. */
+  readonly originalDestination?: string;
+  /** Distinguishes the dead letters and redrives of one message, which share its `id`. */
   readonly deadLetterId?: string;
   /** @deprecated Use `deadLetterId`. */
   readonly burial?: string;
@@ -89,6 +92,9 @@ export function toReceivedMessage(message: Message, deliveryCount: number): Rece
     ...(groupId !== undefined && { groupId }),
     ...(groupSequence !== undefined && { groupSequence }),
     ...(userId !== undefined && { userId }),
+    ...(message.originalDestination && {
+      originalDestination: toDestinationKey(message.originalDestination),
+    }),
     ...(burial !== undefined && { burial, deadLetterId: burial }),
     ...(subject !== undefined && { subject }),
     ...(traceHeader !== undefined && { traceHeader }),

@@ -16,6 +16,8 @@ const queueCreationTimeoutMs = 60_000;
 export interface ReceiverOptions {
   readonly receiveSqs: SQSClient;
   readonly url: string;
+  /** Overrides the queue's visibility timeout. */
+  readonly visibilitySeconds?: number | undefined;
   readonly waitTimeSeconds?: number | undefined;
   /** Aborts when the consumer starts to close. */
   readonly signal: AbortSignal;
@@ -34,7 +36,8 @@ export interface ReceiverOptions {
 export function createReceiver(
   options: ReceiverOptions,
 ): (maxMessages: number) => Promise<Message[]> {
-  const { receiveSqs, url, waitTimeSeconds, signal, onProblem, onMissing } = options;
+  const { receiveSqs, url, waitTimeSeconds, visibilitySeconds, signal, onProblem, onMissing } =
+    options;
   let lastActiveAt = Date.now();
   let missing: { readonly since: number; isReported: boolean } | undefined;
 
@@ -65,6 +68,7 @@ export function createReceiver(
       return await receiveMessages(receiveSqs, url, {
         maxMessages,
         waitSeconds,
+        ...(visibilitySeconds !== undefined && { visibilitySeconds }),
         abortSignal: request.signal,
       });
     } finally {

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { SNSClient } from "@aws-sdk/client-sns";
 import type { SQSClient } from "@aws-sdk/client-sqs";
+import type { DeliveryCounts } from "../../aws/dynamodb/delivery-counts.ts";
 import type { AddressResolver } from "../../aws/shared/addresses.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { type ConnectionId, connectionId } from "../../core/ids.ts";
@@ -17,6 +18,7 @@ export interface ConnectionContext {
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly stateStore: StateStore;
+  readonly deliveryCounts: DeliveryCounts;
   readonly events: EventSender;
   readonly getTopicEncoding: () => Promise<HeaderEncoding>;
   readonly verify: Verify;

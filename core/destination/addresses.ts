@@ -57,6 +57,8 @@ export function getBrokerAddresses(
      * the broker dead-letters explicitly go to `deadLettersQueue`.
      */
     deadLettersFifoQueue: buildName("sys", getLaneName("dead.letters", true)),
+    /** Receives the messages of one source queue that SQS has found past their delivery limit. */
+    exhaustedQueue: (source: string) => buildName("sys", `exhausted.${source}`),
     advisoryTopic: buildName("sys", "advisory"),
     dispatchRole: `${prefix}dispatch`,
     controlRole: `${prefix}control`,

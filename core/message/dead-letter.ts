@@ -23,13 +23,17 @@ export interface DeadLetterReason {
   readonly destination: string;
   /** The durable subscription that held the message, as `clientID:subscriptionName`. */
   readonly subscription?: string | undefined;
+  /** Only in a consumer's report: how the last permitted delivery failed. */
+  readonly failure?: string | undefined;
 }
 
 /**
- * A consumer's report that a message has expired, sent with the message to the broker's ingress
- * queue. The broker accepts the report even if its own clock disagrees.
+ * A consumer's report that a message has expired or used up its deliveries, sent with the message
+ * to the broker's ingress queue. The broker accepts the report even if its own clock disagrees.
  */
 export interface ExpiryReport {
+  /** How the last permitted delivery failed. Absent for an expired message. */
+  readonly failure?: string | undefined;
   readonly destination: string;
   readonly subscription?: string | undefined;
 }
@@ -37,6 +41,7 @@ export interface ExpiryReport {
 const reasonSchema = z.object({
   reason: z.string(),
   why: z.string().optional(),
+  failure: z.string().optional(),
   destination: z.string(),
   subscription: z.string().optional(),
   attributes: recordSchema(z.object({ type: z.string(), value: z.string() })).optional(),
@@ -107,6 +112,7 @@ export function readExpiryReport({
   attributes,
 }: Pick<WireMessage, "attributes">): ExpiryReport | undefined {
   const report = readReason(attributes);
+  if (report?.reason === "redelivery-limit" && report.failure !== undefined) return report;
   return report?.reason === "expired" && report.why === undefined ? report : undefined;
 }
 

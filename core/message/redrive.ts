@@ -29,7 +29,7 @@ export function prepareRedrive(
   if (readExpiryReport(record)) return undefined;
   if (
     getOriginalDestination(header) !== undefined ||
-    readReason(record.attributes)?.reason === "expired"
+    ["expired", "redelivery-limit"].includes(readReason(record.attributes)?.reason ?? "")
   ) {
     // The new dead-letter id derives from the SQS id, so a redelivery of this record gets the same.
     return reviveExpired(message, hash(`redrive|${record.id}`).slice(0, 16));

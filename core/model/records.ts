@@ -48,6 +48,8 @@ export interface DestinationRecord {
   readonly destination: Destination;
   /** `declared`: CloudFormation created it. `auto`: the broker created it on first use. */
   readonly owner: "declared" | "auto";
+  /** The visibility timeout that a policy last gave an auto-created queue. */
+  readonly visibilitySeconds?: number;
   readonly madeAt: number;
   /** Set during removal. `left` is the last count of its messages, or a topic's subscriptions. */
   readonly removal?: { readonly left?: number };

@@ -3,7 +3,7 @@ import { withoutFifoSuffix } from "../destination/fifo.ts";
 import { failureCauseProperty } from "../message/dead-letter.ts";
 import type { Message } from "../message/message.ts";
 
-/** Where expired messages go. Keys and defaults follow ActiveMQ's `deadLetterStrategy`. */
+/** Where expired and poison messages go. It follows ActiveMQ's `deadLetterStrategy`. */
 export type DeadLetterStrategy =
   | SharedStrategy
   | IndividualStrategy

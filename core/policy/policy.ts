@@ -11,6 +11,7 @@ import {
   defaultDeadLetterStrategy,
   sendsDeadLettersTo,
 } from "./dead-letters.ts";
+import type { RedeliveryPolicy } from "./redelivery.ts";
 
 /** Settings for the destinations that match a filter. Keys and defaults follow ActiveMQ's. */
 interface DestinationPolicy {
@@ -40,6 +41,10 @@ interface DestinationPolicy {
    */
   readonly messageGroups?: boolean;
   readonly deadLetterStrategy: DeadLetterStrategy;
+  /** If absent, a failed message is redelivered after its visibility timeout, without limit. */
+  readonly redeliveryPolicy?: RedeliveryPolicy;
+  /** How long a received message stays hidden from other consumers. Defaults to 30. */
+  readonly visibilityTimeoutSeconds?: number;
   /** Milliseconds between checks of the backlog for expired messages. 0 disables the checks. */
   readonly expireMessagesPeriod: number;
   /** Removes an auto-created destination that has no consumers and no messages. */

@@ -3,7 +3,12 @@ import type { PublicKey } from "../message/hello.ts";
 
 /** A queue or topic to create or delete. `make` names its kind. */
 export type Resource =
-  | { readonly make: "destination"; readonly destination: Destination }
+  | {
+      readonly make: "destination";
+      readonly destination: Destination;
+      /** Sets a queue's visibility timeout, even if the queue exists. */
+      readonly visibilitySeconds?: number;
+    }
   /** A client queue: a consumer's private queue, or the queue of a topic subscription. */
   | { readonly make: "own-queue"; readonly queue: string };
 

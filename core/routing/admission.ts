@@ -4,6 +4,7 @@ import type { BrokerId } from "../ids.ts";
 import type { ExpiryReport } from "../message/dead-letter.ts";
 import type { Message } from "../message/message.ts";
 import type { PolicyValues } from "../policy/policy.ts";
+import { planExhausted } from "./exhausted.ts";
 import { isExpired, planExpired } from "./expiry.ts";
 import { countHopsUsed, getHopLimit } from "./hops.ts";
 import type { Plan } from "./plan.ts";
@@ -15,7 +16,7 @@ export interface Admission {
   readonly came?: NetworkConnector | undefined;
   readonly connectors: readonly NetworkConnector[];
   readonly policy: PolicyValues;
-  /** Set if a consumer returned the message as expired. */
+  /** Set if a consumer returned the message to be dead-lettered. */
   readonly expiryReport?: ExpiryReport | undefined;
   readonly now: number;
 }
@@ -33,6 +34,7 @@ export function evaluateAdmission(
   { self, came: connector, connectors, policy, expiryReport, now }: Admission,
 ): Plan | undefined {
   const isTopic = message.destination.kind === "topic";
+  if (expiryReport?.failure !== undefined) return planExhausted(message, policy, expiryReport, now);
   if (expiryReport || isExpired(message, now))
     return planExpired(message, policy, now, expiryReport?.subscription);
   if (!connector) return undefined;

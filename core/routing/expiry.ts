@@ -1,6 +1,6 @@
 import { toDestinationKey } from "../destination/destination.ts";
 import { isPlainDestination } from "../destination/plain.ts";
-import { withDeadLetterReason } from "../message/dead-letter.ts";
+import { type DeadLetterReason, withDeadLetterReason } from "../message/dead-letter.ts";
 import { encodePublish } from "../message/encode/encode.ts";
 import type { Message, WireMessage } from "../message/message.ts";
 import { headerAttribute } from "../message/wire/attributes.ts";
@@ -70,11 +70,21 @@ export function encodeExpiryReport(
   subscription?: string,
 ): WireMessage | undefined {
   if (!getExpiryDestination(deadLetterStrategy, message)) return undefined;
+  return encodeConsumerReport(received, message, { reason: "expired", subscription });
+}
+
+/** Encodes a received message with the reason why its consumer returns it to the broker. */
+export function encodeConsumerReport(
+  received: WireMessage,
+  message: Message,
+  report: Pick<DeadLetterReason, "reason" | "subscription" | "failure">,
+): WireMessage {
   // A message in an SNS envelope has no header attribute, so it must be encoded again.
   const wire = received.attributes[headerAttribute] ? received : encodePublish(message, "json");
   return withDeadLetterReason(wire, {
-    reason: "expired",
+    reason: report.reason,
     destination: toDestinationKey(message.destination),
-    subscription,
+    subscription: report.subscription,
+    failure: report.failure,
   });
 }

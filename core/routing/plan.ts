@@ -86,6 +86,7 @@ export type ParkReason =
   | "breaker-open"
   | "behind-parked";
 type DropReason =
+  | "redelivery-limit"
   | "expired"
   | "not-permitted"
   /** The message looped back to a broker that it has visited. */
@@ -96,7 +97,13 @@ type DropReason =
   /** A composite destination delivers only to its targets. */
   | "forward-only"
   | "no-subscriber";
-type DeadLetterReason = "expired" | "not-permitted" | "undecodable" | "too-large" | "not-creatable";
+type DeadLetterReason =
+  | "expired"
+  | "not-permitted"
+  | "undecodable"
+  | "too-large"
+  | "redelivery-limit"
+  | "not-creatable";
 type RetryReason = "unknown-destination" | "not-ready" | "group-unavailable";
 
 /** The reasons in logs and metrics. Those listed here by value arise outside routing. */
@@ -129,6 +136,8 @@ interface DeadLetterPlan {
   readonly plan: "dead-letter";
   readonly reason: DeadLetterReason;
   readonly why?: string;
+  /** The durable subscription whose consumer failed on the message. */
+  readonly subscription?: string;
   /** The policy's dead-letter destination. Defaults to the broker's system dead-letter queue. */
   readonly to?: Destination;
   /** When the dead letter expires, in epoch milliseconds. If absent, it never does. */

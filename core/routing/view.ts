@@ -8,6 +8,8 @@ export type Candidate = LocalCandidate | LinkCandidate;
 export type LocalCandidate = CandidateBase & {
   /** The prefetch: how many messages may wait before lower priorities receive any. */
   readonly capacity: number;
+  /** SQS counts every receive from this queue towards a redelivery limit. */
+  readonly hasReceiveLimit?: true;
 } & ({ readonly to: "consumers" } | { readonly to: "private"; readonly queue: string });
 
 /** A link has no capacity limit, apart from `prefetchSize` within one batch. */

@@ -2,6 +2,7 @@ import type { AddressResolver } from "../../aws/shared/addresses.ts";
 import type { IntakeSource } from "../../core/broker/dispatch/shared/source.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import type { ViewReader } from "../../core/ports/state.ts";
+import { listSqsRedrives } from "../../core/redelivery/sqs-redrive.ts";
 
 /**
  * Returns a function that identifies which of dispatch's source queues an ARN names: ingress (from
@@ -24,6 +25,8 @@ export function createSourceResolver(
       const arns = listLinkLanes({ fifo }).map((isFifo) => addresses.inbound(link, isFifo)?.arn);
       if (arns.includes(queueArn)) return { kind: "inbound", link };
     }
+    const redrive = listSqsRedrives(config).find(({ name }) => isSource(own.exhaustedQueue(name)));
+    if (redrive) return { kind: "exhausted", redrive };
     throw new Error(
       `${queueArn} is not a source queue of broker ${config.broker}: ` +
         "its connector was removed from the configuration or is not deployed yet",

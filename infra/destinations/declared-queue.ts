@@ -142,7 +142,8 @@ export class DeclaredQueue extends Construct {
       getVisibilitySeconds(timeoutSeconds, batchWindowSeconds),
     );
     const { queue, maxReceiveCount } = deadLetterQueue ?? createCrashRedrivePolicy(deadLetters);
-    resource.redrivePolicy = { deadLetterTargetArn: queue.queueArn, maxReceiveCount };
+    // A redelivery policy from the network file may already have set a lower limit.
+    resource.redrivePolicy ??= { deadLetterTargetArn: queue.queueArn, maxReceiveCount };
   }
 
   /** @deprecated Use {@link configureForLambda}. */

@@ -2,7 +2,9 @@ import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import type { Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
 import type { Addresses } from "../../core/destination/addresses.ts";
+import { toDestination } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
+import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
 import type { Topology } from "../config/topology.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
 import { getTopicSources } from "../iam/existing.ts";
@@ -14,6 +16,8 @@ export interface DurableSubscriptionProps {
   readonly key: DurableKey;
   /** The logical name of the subscription's queue, from which its SQS name is derived. */
   readonly ownQueue: string;
+  /** @default 30 */
+  readonly visibilitySeconds?: number | undefined;
 }
 
 /**
@@ -30,12 +34,16 @@ export class DurableSubscription extends Construct {
   readonly queue: Queue;
   readonly #queueArn: string;
 
-  constructor(scope: Construct, id: string, { local, key, ownQueue }: DurableSubscriptionProps) {
+  constructor(
+    scope: Construct,
+    id: string,
+    { local, key, ownQueue, visibilitySeconds }: DurableSubscriptionProps,
+  ) {
     super(scope, id);
     this.key = key;
     const queueName = local.clientQueue(ownQueue);
     this.#queueArn = local.queueArn(queueName);
-    this.queue = createBrokerQueue(this, "Queue", { queueName });
+    this.queue = createBrokerQueue(this, "Queue", { queueName, visibilitySeconds });
     this.queue.addToResourcePolicy(allowTopics(this.#queueArn, getTopicSources(local), []));
     explainNoDeadLetters(
       this.queue,
@@ -61,9 +69,10 @@ export function createDeclaredDurables(
   scope: Construct,
   { local, config }: Topology,
 ): readonly DurableSubscription[] {
-  return config.consumers.flatMap(({ durable: key, ownQueue }) =>
-    key && ownQueue !== undefined
-      ? [new DurableSubscription(scope, local.clientQueue(ownQueue), { local, key, ownQueue })]
-      : [],
-  );
+  return config.consumers.flatMap(({ durable: key, ownQueue, destination }) => {
+    if (!key || ownQueue === undefined) return [];
+    const visibilitySeconds = findVisibilitySeconds(config, toDestination(destination));
+    const props = { local, key, ownQueue, visibilitySeconds };
+    return [new DurableSubscription(scope, local.clientQueue(ownQueue), props)];
+  });
 }

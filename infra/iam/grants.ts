@@ -38,7 +38,17 @@ export function grantClientConsume(
     actions: ["sqs:SendMessage"],
     resourceArns: [local.queueArn(local.ingressQueue)],
   });
-  return consumeGrant.combine(ingressGrant).combine(grantConnect(grantee, local));
+  // The client counts deliveries for redelivery policies. It cannot touch the broker's own rows.
+  const countGrant = Grant.addToPrincipal({
+    grantee,
+    actions: ["dynamodb:UpdateItem"],
+    resourceArns: [local.tableArn(local.auditTable)],
+    conditions: restrictToPartitions("deliveries|*"),
+  });
+  return consumeGrant
+    .combine(ingressGrant)
+    .combine(countGrant)
+    .combine(grantConnect(grantee, local));
 }
 
 /** Lets a SpanMQ client read broker state and register its consumers through the control queue. */

@@ -114,6 +114,12 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
       conditions: requireDynamicResourceTags("ResourceTag", local),
     },
     {
+      // Applies a policy's visibility timeout, or restores the default once the policy is removed.
+      actions: ["sqs:SetQueueAttributes"],
+      resources: [getDestinationQueueArnPattern(local)],
+      conditions: requireDynamicResourceTags("ResourceTag", local),
+    },
+    {
       actions: ["sns:CreateTopic", "sns:TagResource"],
       resources: [getTopicArnPattern(local)],
       conditions: requireDynamicResourceTags("RequestTag", local),

@@ -78,6 +78,7 @@ export class FakeBroker {
         return { dropped: 0 };
       },
     },
+    deliveryCounts: { add: () => Promise.reject(new Error("this broker has no audit table")) },
     getTopicEncoding: async () => "base64",
     verify: () => "valid",
     bridgeOwners: [],

@@ -10,6 +10,7 @@ import { queueConcept, topicConcept } from "./declared-destination.ts";
 import { bridgeEndConcept, jmsBridgeConcept, jmsBridgeSchema } from "./jms-bridge.ts";
 import { linkConcept, linkSchema } from "./link.ts";
 import { filterConcept, policyConcept } from "./policy.ts";
+import { redeliveryConcept } from "./redelivery.ts";
 import { patternSchema } from "./values.ts";
 import { filteredTargetConcept, virtualDestinationConcept } from "./virtual-destination.ts";
 
@@ -70,6 +71,7 @@ const conceptsByKey: Readonly<Record<string, ObjectDescription>> = {
   conditionalNetworkBridgeFilterFactory: filterConcept,
   virtualDestinations: virtualDestinationConcept,
   forwardTo: filteredTargetConcept,
+  redeliveryPolicy: redeliveryConcept,
   ...deadLetterConcepts,
 };
 

@@ -2,6 +2,7 @@ import * as z from "zod";
 import type { ObjectDescription } from "./concept.ts";
 import { deadLetterSchema } from "./dead-letters.ts";
 import { destinationSchema, validateFilter } from "./destination-text.ts";
+import { redeliverySchema } from "./redelivery.ts";
 import { booleanSchema, integerSchema } from "./values.ts";
 
 const millisecondsRule = "must be a whole number of milliseconds, 0 or more";
@@ -84,9 +85,19 @@ export const policySchema = z.strictObject(
     inactiveTimeoutBeforeGC: integerSchema(millisecondsRule, 0)
       .exactOptional()
       .describe("Milliseconds that a destination must be unused before removal. Default: 60000."),
+    redeliveryPolicy: redeliverySchema
+      .exactOptional()
+      .describe("How often and when a failed message is redelivered. Default: without limit."),
+    visibilityTimeoutSeconds: integerSchema(
+      "must be a whole number of seconds from 1 to 43200",
+      1,
+      43_200,
+    )
+      .exactOptional()
+      .describe("How long a received message stays hidden from other consumers. Default: 30."),
     deadLetterStrategy: deadLetterSchema
       .exactOptional()
-      .describe("Where expired messages go. Default: sharedDeadLetterStrategy."),
+      .describe("Where expired and poison messages go. Default: sharedDeadLetterStrategy."),
   },
   "must be an object: a destination policy",
 );
@@ -101,6 +112,9 @@ export const policyConcept: ObjectDescription = {
   label: "a destination policy",
   keys: Object.keys(policySchema.shape),
   instead: {
+    visibilityTimeout: "write `visibilityTimeoutSeconds` instead",
+    maximumRedeliveries: "move it into `redeliveryPolicy`",
+    maxReceiveCount: "write `redeliveryPolicy` with `maximumRedeliveries` instead",
     queue: "write `destination` instead, such as queue://orders.>",
     topic: "write `destination` instead, such as topic://prices.>",
     networkBridgeFilterFactory:

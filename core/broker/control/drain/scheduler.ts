@@ -81,6 +81,8 @@ export async function requestDrainIfNeeded(
   // A composite queue (`virtual`) needs a drain in any case, to forward messages to its targets.
   if (candidates.every(isSharedConsumers) && !isExpiryScan && !virtual)
     return clearDueTime(ports, key, stored, now);
+  if (await wouldUseUpDeliveries(ports, queue, candidates))
+    return clearDueTime(ports, key, stored, now);
 
   const isDue =
     lastDrainStoppedEarly || hasDueMessages || (await hasRecoveredLink(ports, queue, lastScan));
@@ -106,6 +108,20 @@ export async function requestDrainIfNeeded(
 /** Whether these are local consumers that read the queue directly, and so need no drain. */
 function isSharedConsumers({ to }: Candidate): boolean {
   return to === "consumers";
+}
+
+/**
+ * A queue whose receives SQS limits is left to its declared consumer. A FIFO queue is scanned once
+ * it is empty, because only a scan lets new messages cross links again.
+ */
+async function wouldUseUpDeliveries(
+  { depths }: DrainSchedulerPorts,
+  queue: DestinationQueue,
+  candidates: readonly Candidate[],
+): Promise<boolean> {
+  if (!candidates.some((candidate) => candidate.to !== "link" && candidate.hasReceiveLimit))
+    return false;
+  return !isFifoBacklog(queue) || (await depths.read(queue)).all > 0;
 }
 
 /** Clears a past due time. The queue's local consumers receive those messages without a drain. */

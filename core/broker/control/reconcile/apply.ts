@@ -18,6 +18,7 @@ import { absentState, computeDesiredState, type DesiredState } from "./desired.t
 import { collectIfInactive } from "./inactive.ts";
 import { deleteExpiredTombstone, getRecreateTime, recordRemovalProgress } from "./removal.ts";
 import { drainFormerOwners } from "./takeover.ts";
+import { applyVisibilityTimeout } from "./visibility.ts";
 
 /** The work that remains for the caller after it releases the lease. */
 export interface AppliedState {
@@ -67,6 +68,7 @@ export async function reconcileUnderLease(
   const desired = collection.status === "closed" ? absentState : planned;
 
   if (desired.shouldCreate) await createDestination(ports, snapshot, now);
+  if (desired.view) await applyVisibilityTimeout(ports, snapshot, desired.shouldCreate);
   const errors = await applyRouting(ports, snapshot, desired, now);
   const unannounced = await publishDemand(ports, key, snapshot.demand, desired.publish, now);
   if (desired.view && destination.kind === "queue")

@@ -18,12 +18,18 @@ const defaultPrefetch = 1_000;
  * that queue, so their selectors only narrow what peers send. Each consumer with a private queue is
  * a separate candidate.
  */
-export function buildLocalCandidates(live: readonly PresenceRecord[]): Candidate[] {
+export function buildLocalCandidates(
+  live: readonly PresenceRecord[],
+  hasReceiveLimit = false,
+): Candidate[] {
   const onSharedQueue = live.filter(({ ownQueue }) => ownQueue === undefined);
   const onPrivateQueue = live.filter(({ ownQueue }) => ownQueue !== undefined);
   const byPriority = [...groupBy(onSharedQueue, ({ priority }) => priority)];
   return [
-    ...byPriority.map(([priority, consumers]) => toSharedCandidate(priority, consumers)),
+    ...byPriority.map(([priority, consumers]) => ({
+      ...toSharedCandidate(priority, consumers),
+      ...(hasReceiveLimit && { hasReceiveLimit }),
+    })),
     ...onPrivateQueue.map(toPrivateCandidate),
   ];
 }

@@ -10,6 +10,7 @@ import type { LinkId } from "../../../ids.ts";
 import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
+import { hasSqsRedrive } from "../../../redelivery/sqs-redrive.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
 import { canAutoCreate } from "../../auto-create.ts";
 import type { DestinationSnapshot, LinkSnapshot } from "../shared/snapshot.ts";
@@ -94,7 +95,7 @@ function planQueueRouting(
 ): Routing {
   const { destination } = snapshot;
   const receivers = [
-    ...buildLocalCandidates(live),
+    ...buildLocalCandidates(live, hasSqsRedrive(snapshot.slice, destination)),
     ...buildLinkCandidates(demand, getStoppedLinks(snapshot)),
   ];
   const candidates = markExclusiveCandidates(receivers, snapshot.slice.broker, live, demand);

@@ -3,7 +3,7 @@ import { getArrivalKey, getCopyKey } from "../../../delivery/claim-keys.ts";
 import { processInWaves } from "../../../delivery/waves.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { groupBy } from "../../../group-by.ts";
-import { isRedriven, readExpiryReport } from "../../../message/dead-letter.ts";
+import { isRedriven } from "../../../message/dead-letter.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import type { ControlEvent } from "../../../model/events.ts";
@@ -20,7 +20,12 @@ import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deli
 import { requiresSend } from "../send/requests.ts";
 import { deadLetterUndecodable } from "../send/undecodable.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
-import { createDecoder, getSourceName, type IntakeSource } from "../shared/source.ts";
+import {
+  createDecoder,
+  findConsumerReport,
+  getSourceName,
+  type IntakeSource,
+} from "../shared/source.ts";
 import type { DeliveryOptions, MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 import {
   type RecordOutcome,
@@ -118,9 +123,7 @@ async function planWave(
   const messages = records.flatMap((record, index) => {
     const arrival = arrivals[index];
     if (arrival?.arrival !== "message") return [];
-    // A consumer that receives an expired message returns it to the ingress (the producers' queue)
-    // with a report. Routing then treats the message as expired instead of delivering it again.
-    const expiryReport = source.kind === "ingress" ? readExpiryReport(record) : undefined;
+    const expiryReport = findConsumerReport(source, record);
     return splitByDestination({ ...arrival, expiryReport });
   });
   // Virtual destinations copy a message to other queues and topics. For a topic, this happens on
@@ -185,6 +188,8 @@ function createArrivalKeyResolver({
   const redriven = arrivals.filter((arrival) => arrival.arrival === "message" && arrival.redriven);
   const redrivenRefs = new Set([...records.filter(isRedriven), ...redriven].map(({ ref }) => ref));
   return ({ ref, message, plan, isCopy }) => {
+    // Several subscriptions can fail on one message. Each counts as a consumer's own report.
+    if (source.kind === "exhausted") return getArrivalKey({ ...message, id: ref }, "ingress", message.destination);
     const identity = redrivenRefs.has(ref) ? { ...message, id: ref } : message;
     if (isCopy) return getCopyKey(identity);
     return getArrivalKey(identity, source.kind, message.destination, getPlanLink(plan));

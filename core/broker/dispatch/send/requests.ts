@@ -35,6 +35,7 @@ export function toSendRequest(
   const deadLetter = withDeadLetterReason(wire, {
     reason: plan.reason,
     why: plan.why,
+    subscription: plan.subscription,
     destination: group,
   });
   return { target, wire: encodeForTarget(target, deadLetter, broker), group };

@@ -1,7 +1,9 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { type Addresses, getBrokerAddresses } from "../../../destination/addresses.ts";
+import { toDestinationKey } from "../../../destination/destination.ts";
 import { parseTopicArn } from "../../../destination/topic-arn.ts";
 import type { LinkId } from "../../../ids.ts";
+import { type ExpiryReport, readExpiryReport } from "../../../message/dead-letter.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import {
   decodeBacklog,
@@ -11,6 +13,7 @@ import {
 } from "../../../message/decode/decode.ts";
 import type { Hash, TransportRecord } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
+import type { SqsRedrive } from "../../../redelivery/sqs-redrive.ts";
 import type { BacklogQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import { listBridgeOwners } from "../../bridge-owners.ts";
@@ -24,6 +27,8 @@ export type Source =
   | { readonly kind: "inbound"; readonly link: LinkId }
   /** Copies of this broker's topic messages, which dispatch filters or forwards in place of SNS. */
   | { readonly kind: "feed" }
+  /** Messages that SQS took from a declared consumer because they used up their deliveries. */
+  | { readonly kind: "exhausted"; readonly redrive: SqsRedrive }
   /** Messages waiting in a consumer queue, read by a drain (a scan that routes them again). */
   | { readonly kind: "backlog"; readonly queue: BacklogQueue };
 
@@ -33,7 +38,20 @@ export type IntakeSource = Exclude<Source, { readonly kind: "backlog" }>;
 /** Returns the source's name for logs and dead letters. */
 export function getSourceName(source: Source): string {
   if (source.kind === "inbound") return `inbound ${source.link}`;
+  if (source.kind === "exhausted") return toDestinationKey(source.redrive.destination);
   return source.kind === "backlog" ? getBacklogKey(source.queue) : source.kind;
+}
+
+/** Returns why a record must be dead-lettered instead of routed, if a consumer gave it up. */
+export function findConsumerReport(
+  source: IntakeSource,
+  record: TransportRecord,
+): ExpiryReport | undefined {
+  if (source.kind === "ingress") return readExpiryReport(record);
+  if (source.kind !== "exhausted") return undefined;
+  const { destination, subscription, maxReceiveCount } = source.redrive;
+  const failure = `delivery ${maxReceiveCount} was not acknowledged`;
+  return { destination: toDestinationKey(destination), subscription, failure };
 }
 
 /** Returns a decoder for the source's records, which trusts only that source's signing keys. */
@@ -63,6 +81,16 @@ export function createDecoder(
         ...localContext,
         topicOf: (arn: string) =>
           parseTopicArn(broker.slice.network, getLocalAddresses(broker, hash), arn),
+      };
+      return (record) => decodeConsumed(record, context);
+    }
+    case "exhausted": {
+      const { destination } = source.redrive;
+      // Only a subscription's messages can be SNS envelopes.
+      const context = {
+        ...localContext,
+        destination,
+        ...(destination.kind === "topic" && { topicOf: () => destination }),
       };
       return (record) => decodeConsumed(record, context);
     }

@@ -1,0 +1,150 @@
+import { inspect } from "node:util";
+import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
+import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { getDurableId } from "../../core/destination/durable-queue.ts";
+import type { Message, TransportRecord } from "../../core/message/message.ts";
+import { resolvePolicy } from "../../core/policy/policy.ts";
+import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
+import type { ConsumerSpec } from "../../core/presence/presence.ts";
+import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import { reportExhausted } from "./expired.ts";
+import type { Outcome } from "./poll.ts";
+
+interface Delivery {
+  readonly context: ConnectionContext;
+  readonly spec: ConsumerSpec;
+  readonly record: TransportRecord;
+  readonly message: Message;
+}
+
+/** A message that entered its SQS queue this long after its send may come from a dead consumer. */
+const rerouteThresholdMs = 60_000;
+const maxErrorLength = 300;
+
+/**
+ * Runs a handler and applies the destination's redelivery policy to its result. Never rejects.
+ *
+ * A first delivery is counted only if it does not succeed, so a healthy message costs no write. Any
+ * later one is counted before the handler runs, which also stops a message that kills the process.
+ *
+ * Crash window: a crash during the first delivery is not counted, and allows one more delivery.
+ */
+export async function deliverWithPolicy(
+  delivery: Delivery,
+  handle: (deliveryCount: number) => Promise<Outcome>,
+): Promise<Outcome> {
+  const { context, record, message } = delivery;
+  const policies = context.config.destinationPolicies ?? [];
+  const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
+  if (!redeliveryPolicy) {
+    return handle(record.receiveCount).catch((cause: unknown) => {
+      reportHandlerFailure(delivery, cause, "will be redelivered");
+      return "retry";
+    });
+  }
+
+  const limit = getDeliveryLimit(policies, message.destination);
+  const isFirst = isFirstDelivery(delivery);
+  const counted = isFirst ? undefined : await addCounts(delivery, 1, 0);
+  if (counted && countAttempts(counted) > limit)
+    return deadLetter(delivery, `delivery ${limit} was not acknowledged`);
+  try {
+    const outcome = await handle(counted?.deliveries ?? record.receiveCount);
+    if (typeof outcome === "object") await addCounts(delivery, counted ? 0 : 1, 1);
+    return outcome;
+  } catch (cause) {
+    const totals = isFirst ? await addCounts(delivery, 1, 0) : counted;
+    const failures = totals ? countAttempts(totals) : record.receiveCount;
+    if (totals && failures >= limit) {
+      reportHandlerFailure(delivery, cause, "has reached its redelivery limit");
+      return deadLetter(delivery, `delivery ${failures} failed with ${describeError(cause)}`);
+    }
+    reportHandlerFailure(delivery, cause, "will be redelivered");
+    return { later: getRedeliveryDelayMs(redeliveryPolicy, failures, Math.random()) };
+  }
+}
+
+/**
+ * Returns the policy's visibility timeout for a consumer's private or subscription queue. The parts
+ * of a composite share that queue, so the longest timeout applies.
+ */
+export function getClientQueueVisibilitySeconds(
+  { config }: ConnectionContext,
+  { destination }: ConsumerSpec,
+): number | undefined {
+  const timeouts = splitComposite(toDestination(destination)).flatMap(
+    (part) => findVisibilitySeconds(config, part) ?? [],
+  );
+  return timeouts.length > 0 ? Math.max(...timeouts) : undefined;
+}
+
+function isFirstDelivery({ record, message }: Delivery): boolean {
+  return record.receiveCount === 1 && record.sentAt - message.timestamp < rerouteThresholdMs;
+}
+
+function countAttempts({ deliveries, postponements }: DeliveryCount): number {
+  return deliveries - postponements;
+}
+
+/** Returns `undefined` if the table fails. The message is then never dead-lettered on a guess. */
+async function addCounts(
+  delivery: Delivery,
+  deliveries: number,
+  postponements: number,
+): Promise<DeliveryCount | undefined> {
+  const { deliveryCounts, addresses, onProblem } = delivery.context;
+  try {
+    return await deliveryCounts.add(getCountKey(delivery), { deliveries, postponements });
+  } catch (cause) {
+    const text =
+      `could not count a delivery of message ${delivery.message.id}: check that the client ` +
+      `may update ${addresses.own.auditTable} (grantConsume allows it)`;
+    onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
+    return undefined;
+  }
+}
+
+/** A queue's consumers share one count. Each subscription to a topic has its own. */
+function getCountKey({ context, spec, message }: Delivery): string {
+  const parts = [toDestinationKey(message.destination), getDeduplicationId(message)];
+  if (message.destination.kind === "topic")
+    parts.push(spec.durable ? getDurableId(spec.durable) : `${context.id}/${spec.id}`);
+  return JSON.stringify(parts);
+}
+
+async function deadLetter(
+  { context, spec, record, message }: Delivery,
+  failure: string,
+): Promise<Outcome> {
+  try {
+    await reportExhausted(context, spec, record, message, failure);
+    return "acknowledge";
+  } catch (cause) {
+    const text =
+      `message ${message.id} of ${spec.destination} could not be dead-lettered and stays in ` +
+      `its queue: sending it to ${context.addresses.own.ingressQueue} failed`;
+    context.onProblem(new SpanMqError(text, { code: "ACKNOWLEDGE_FAILED", cause }));
+    return "retry";
+  }
+}
+
+function reportHandlerFailure(
+  { context, spec, message }: Delivery,
+  cause: unknown,
+  consequence: string,
+): void {
+  const text = `the handler of ${spec.destination} failed on message ${message.id}`;
+  context.onProblem(
+    new SpanMqError(`${text}, which ${consequence}`, { code: "HANDLER_FAILED", cause }),
+  );
+}
+
+/** The text reaches logs and terminals, so it is one short line without control characters. */
+function describeError(cause: unknown): string {
+  const text = cause instanceof Error ? `${cause.name}: ${cause.message}` : inspect(cause);
+  return text.slice(0, maxErrorLength).replace(/\p{C}+/gu, " ");
+}

@@ -1,0 +1,80 @@
+import type { BrokerConfig } from "./broker-config.ts";
+import type { DeclaredConsumer } from "./declared-consumer.ts";
+import { type Destination, toDestination } from "../destination/destination.ts";
+import { formatSubscriptionName } from "../destination/durable-queue.ts";
+import { isExisting } from "../destination/existing.ts";
+import { mayWithhold } from "../destination/virtual.ts";
+import { isDeadLetterDestination, resolvePolicy, type StoredPolicy } from "../policy/policy.ts";
+
+/**
+ * A redelivery limit that SQS enforces, for consumers that do not use the SpanMQ client. SQS moves
+ * a failing message to the source's *exhausted queue*, from which dispatch dead-letters it. Each
+ * source has its own, because a plain producer's message does not name its destination.
+ */
+export interface SqsRedrive {
+  /** The logical name of the exhausted queue. It ends in `.fifo` if the source does. */
+  readonly name: string;
+  readonly destination: Destination;
+  /** Set if the source is a durable subscription: `clientID:subscriptionName`. */
+  readonly subscription?: string;
+  readonly maxReceiveCount: number;
+}
+
+/**
+ * Returns how many deliveries of a message may fail, or Infinity. A dead-letter destination has no
+ * limit, because its messages have nowhere else to go.
+ */
+export function getDeliveryLimit(
+  policies: readonly StoredPolicy[],
+  destination: Destination,
+): number {
+  const { maximumRedeliveries = -1 } = resolvePolicy(policies, destination).redeliveryPolicy ?? {};
+  return maximumRedeliveries < 0 || isDeadLetterDestination(policies, destination)
+    ? Number.POSITIVE_INFINITY
+    : maximumRedeliveries + 1;
+}
+
+/** Returns the visibility timeout that a destination's policy sets, if any. */
+export function findVisibilitySeconds({ destinationPolicies = [] }: BrokerConfig, destination: Destination): number | undefined {
+  return resolvePolicy(destinationPolicies, destination).visibilityTimeoutSeconds;
+}
+
+export function listSqsRedrives(config: BrokerConfig): readonly SqsRedrive[] {
+  const redrives = config.consumers.flatMap((consumer) => findSqsRedrive(config, consumer) ?? []);
+  return [...new Map(redrives.map((redrive) => [redrive.name, redrive])).values()];
+}
+
+/** Whether every receive from the queue, including the broker's own, uses up a delivery. */
+export function hasSqsRedrive(config: BrokerConfig, { kind, name }: Destination): boolean {
+  return listSqsRedrives(config).some(
+    ({ destination }) => destination.kind === kind && destination.name === name,
+  );
+}
+
+/** Returns the redrive of the SQS queue that a declared consumer polls, if it needs one. */
+export function findSqsRedrive(
+  config: BrokerConfig,
+  consumer: DeclaredConsumer,
+): SqsRedrive | undefined {
+  const destination = toDestination(consumer.destination);
+  const maxReceiveCount = getDeliveryLimit(config.destinationPolicies ?? [], destination);
+  if (!Number.isFinite(maxReceiveCount)) return undefined;
+  const { durable, ownQueue } = consumer;
+  if (durable && ownQueue !== undefined) {
+    const subscription = formatSubscriptionName(durable);
+    return { name: `s.${ownQueue}`, destination, subscription, maxReceiveCount };
+  }
+  if (destination.kind !== "queue" || isExisting(config, destination)) return undefined;
+  // SpanMQ itself receives from a composite queue and from a bridge's source.
+  if (mayWithhold(config, destination) || isBridgeSource(config, destination)) return undefined;
+  return { name: `q.${destination.name}`, destination, maxReceiveCount };
+}
+
+function isBridgeSource({ broker, jmsBridges = [] }: BrokerConfig, queue: Destination): boolean {
+  return jmsBridges.some(
+    ({ source }) =>
+      source.broker === broker &&
+      source.destination?.kind === "queue" &&
+      source.destination.name === queue.name,
+  );
+}

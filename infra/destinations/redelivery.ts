@@ -1,0 +1,61 @@
+import { Duration } from "aws-cdk-lib";
+import { type CfnQueue, type IQueue, Queue } from "aws-cdk-lib/aws-sqs";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { Addresses } from "../../core/destination/addresses.ts";
+import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
+import type { SqsRedrive } from "../../core/redelivery/sqs-redrive.ts";
+import { addQueueEventSource } from "../constructs/event-source.ts";
+import type { BrokerFunction } from "../constructs/function.ts";
+import {
+  createBrokerQueue,
+  createCrashRedrivePolicy,
+  getVisibilitySeconds,
+} from "../constructs/queue.ts";
+import { receiveActions } from "../iam/roles.ts";
+
+interface RedriveProps {
+  readonly local: Addresses;
+  readonly dispatch: BrokerFunction;
+  readonly timeoutSeconds: number;
+  /** The broker's dead-letter queue of the source's type, standard or FIFO. */
+  readonly deadLetters: Queue;
+}
+
+/** Returns the options that a destination policy sets for a declared queue. */
+export function getPolicyQueueOptions(
+  config: BrokerConfig,
+  name: string,
+): { readonly visibilityTimeout?: Duration } {
+  const seconds = findVisibilitySeconds(config, {kind: "queue",
+    name,
+  });
+  return seconds === undefined ? {} : { visibilityTimeout: Duration.seconds(seconds) };
+}
+
+/**
+ * Makes SQS move a source's failing messages to a queue from which dispatch dead-letters them. Does
+ * nothing if that is already set up, or if CDK code gave the source its own dead-letter queue.
+ */
+export function addSqsRedrive(
+  source: IQueue | undefined,
+  { name, maxReceiveCount }: SqsRedrive,
+  { local, dispatch, timeoutSeconds, deadLetters }: RedriveProps,
+): void {
+  if (!(source instanceof Queue) || source.deadLetterQueue) return;
+  if (source.node.tryFindChild("Exhausted")) return;
+  const queueName = local.exhaustedQueue(name);
+  const { queueArn } = createBrokerQueue(source, "Exhausted", {
+    queueName,
+    visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
+    deadLetterQueue: createCrashRedrivePolicy(deadLetters),
+  });
+  (source.node.defaultChild as CfnQueue).redrivePolicy = {
+    deadLetterTargetArn: queueArn,
+    maxReceiveCount,
+  };
+  // One pattern keeps the role's policy small. Very long broker names leave no room for its prefix.
+  const prefix = `${local.prefix}sys-exhausted-`;
+  const resource = local.queueArn(queueName.startsWith(prefix) ? `${prefix}*` : queueName);
+  dispatch.allow({ actions: receiveActions, resources: [resource] });
+  addQueueEventSource(source, "ExhaustedBatches", { queueArn, consumer: dispatch.function });
+}

@@ -1,0 +1,156 @@
+import {
+  GetQueueAttributesCommand,
+  GetQueueUrlCommand,
+  ReceiveMessageCommand,
+  SendMessageCommand,
+} from "@aws-sdk/client-sqs";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
+import { startNetwork } from "../../local/index.ts";
+
+const region = "us-east-1";
+const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 0 };
+const deadLetters: ReceivedMessage[] = [];
+let network: Awaited<ReturnType<typeof startNetwork>>;
+let client: Connection;
+
+beforeAll(async () => {
+  vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
+  vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
+  const us = {
+    region,
+    queues: ["browsed", "held", "ActiveMQ.DLQ"],
+    topics: ["news"],
+    autoCreateDestinations: ["queue://>"],
+    consumers: [{ destination: "queue://plain" }, { destination: "queue://plain.fifo" }],
+    destinationPolicies: [
+      { destination: "queue://>", redeliveryPolicy, visibilityTimeoutSeconds: 45 },
+      { destination: "topic://>", redeliveryPolicy },
+      { destination: "queue://grouped", messageGroups: true },
+      {
+        destination: "queue://auto",
+        redeliveryPolicy,
+        visibilityTimeoutSeconds: 50,
+        deadLetterStrategy: { sharedDeadLetterStrategy: { deadLetterQueue: "held" } },
+      },
+    ],
+  };
+  network = await startNetwork({ network: "n", brokers: { us } }, { subscriptionGraceSeconds: 0 });
+  const env = network.environmentFor(region);
+  client = await connect({ network: "n", broker: "us", env, clientID: "app", onProblem: () => {} });
+  await client.consume("ActiveMQ.DLQ", (message) => deadLetters.push(message));
+});
+
+afterAll(async () => {
+  await client?.close();
+  await network?.stop();
+});
+
+function waitFor<T>(check: () => T | Promise<T>) {
+  return vi.waitUntil(check, { timeout: 60_000, interval: 100 });
+}
+
+function findDeadLetter(destination: string): ReceivedMessage | undefined {
+  return deadLetters.find(({ originalDestination }) => originalDestination === destination);
+}
+
+async function openQueue(name: string) {
+  const { sqs } = network.clientsFor(region);
+  const { QueueUrl } = await sqs.send(new GetQueueUrlCommand({ QueueName: `spanmq-n-us-${name}` }));
+  async function peek() {
+    const input = { QueueUrl, VisibilityTimeout: 0, MessageAttributeNames: ["All"] };
+    return (await sqs.send(new ReceiveMessageCommand(input))).Messages?.[0];
+  }
+  return { sqs, QueueUrl, peek };
+}
+
+function createFailingHandler() {
+  const counts: number[] = [];
+  function handler({ deliveryCount }: ReceivedMessage): never {
+    counts.push(deliveryCount);
+    throw new Error("bad order");
+  }
+  return { counts, handler };
+}
+
+describe.concurrent("on the emulators", () => {
+  test("browsing uses up no deliveries, and the dead letter names its cause", async () => {
+    const id = await client.send("browsed", "poison");
+    for (let n = 0; n < 3; n++) await waitFor(async () => (await client.browse("browsed")).length);
+    const { counts, handler } = createFailingHandler();
+    await client.consume("browsed", handler);
+    const deadLetter = await waitFor(() => findDeadLetter("queue://browsed"));
+    expect([counts, deadLetter.id]).toEqual([[1, 2], id]);
+    expect(deadLetter.properties.dlqDeliveryFailureCause).toContain("Error: bad order");
+  });
+
+  test("an auto-created queue follows its policy, and a redrive starts a new count", async () => {
+    const { counts, handler } = createFailingHandler();
+    await client.consume("auto", handler);
+    await client.send("auto", "poison");
+    const { Body, MessageAttributes } = await waitFor((await openQueue("q-held")).peek);
+    expect(JSON.parse(MessageAttributes?.["SpanMQ.deadLetter"]?.StringValue ?? "")).toMatchObject({
+      reason: "redelivery-limit",
+      destination: "queue://auto",
+    });
+    const { sqs, QueueUrl } = await openQueue("sys-ingress");
+    await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: Body, MessageAttributes }));
+    await waitFor(() => counts.length === 4);
+    expect(counts).toEqual([1, 2, 1, 2]);
+    const { Attributes } = await sqs.send(
+      new GetQueueAttributesCommand({
+        QueueUrl: (await openQueue("q-auto")).QueueUrl,
+        AttributeNames: ["All"],
+      }),
+    );
+    expect(Attributes?.VisibilityTimeout).toBe("50");
+  });
+
+  test("each subscription has its own count and dead letter", async () => {
+    const [durable, plain] = [createFailingHandler(), createFailingHandler()];
+    await client.subscribeDurable("news", "audit", durable.handler);
+    await client.subscribe("news", plain.handler);
+    await client.ready();
+    await client.publish("news", "headline");
+    await waitFor(() => deadLetters.filter(({ text }) => text === "headline").length === 2);
+    expect([...durable.counts, ...plain.counts]).toEqual([1, 2, 1, 2]);
+  });
+
+  test.for(["plain", "plain.fifo"])("SQS limits a plain consumer of %s", async (name) => {
+    const { sqs, QueueUrl, peek } = await openQueue(`q-${name}`);
+    const order = name.endsWith(".fifo") && { MessageGroupId: "g", MessageDeduplicationId: "1" };
+    await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "raw", ...order }));
+    await expect(client.browse(name)).rejects.toMatchObject({ code: "BROWSE_UNSAFE" });
+    let receives = 0;
+    const { text } = await waitFor(async () => {
+      if (await peek()) receives += 1;
+      return findDeadLetter(`queue://${name}`);
+    });
+    expect([receives, text]).toEqual([2, "raw"]);
+  });
+
+  test("a standby takes over from an exclusive consumer", async () => {
+    const seen: string[] = [];
+    const owner = await client.consume("solo?consumer.exclusive=true", () => seen.push("owner"));
+    await client.consume("solo", () => seen.push("standby"), { exclusive: true });
+    for (const total of [2, 4]) {
+      await client.ready();
+      await Promise.all([client.send("solo", "a"), client.send("solo", "b")]);
+      await waitFor(() => seen.length === total);
+      await owner.close();
+    }
+    expect(seen).toEqual(["owner", "owner", "standby", "standby"]);
+  });
+
+  test("concurrent sends keep each group with one consumer", async () => {
+    const seen: string[] = [];
+    for (const name of ["x", "y"])
+      await client.consume("grouped", ({ groupId }) => seen.push(`${name} ${groupId}`));
+    await client.ready();
+    await Promise.all(
+      Array.from({ length: 40 }, (_, n) => client.send("grouped", "m", { groupId: `g${n % 5}` })),
+    );
+    await waitFor(() => seen.length === 40);
+    expect(new Set(seen).size).toBe(5);
+  });
+});
