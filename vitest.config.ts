@@ -29,7 +29,7 @@ const projects: Readonly<Record<string, Project>> = {
     timeoutMs: 300_000,
     slow: [
       "{hostile,scenes}/*",
-      "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,teardown}",
+      "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
   },
   cli: { timeoutMs: 300_000, slow: ["messaging"] },

@@ -17,10 +17,12 @@ import { createSharedController } from "../shared/waiting.ts";
 import { reportExpired } from "./expired.ts";
 import { type ReceivedMessage, toReceivedMessage } from "./message.ts";
 import { type Outcome, pollQueue } from "./poll.ts";
+import { deliverWithPolicy, getClientQueueVisibilitySeconds } from "./redelivery.ts";
 
 /**
  * Processes one message. Returning acknowledges it. Throwing redelivers it after the queue's
- * visibility timeout. Returning `{ later: ms }` redelivers it after that many milliseconds.
+ * visibility timeout, or as its redelivery policy says. Returning `{ later: ms }` redelivers it
+ * after that many milliseconds.
  */
 export type Handler = (message: ReceivedMessage) => unknown;
 
@@ -70,20 +72,12 @@ export function startConsumer(
 
   async function deliver(record: TransportRecord, message: Message): Promise<Outcome> {
     if (isExpired(message, Date.now())) return deadLetterExpired(context, spec, record, message);
-    try {
-      return toOutcome(
-        await runHandler(
-          () => handler(toReceivedMessage(message, record.receiveCount)),
-          stopping.signal,
-        ),
-      );
-    } catch (cause) {
-      const text =
-        `the handler of ${spec.destination} failed on message ${message.id}, ` +
-        "which will be redelivered";
-      onProblem(new SpanMqError(text, { code: "HANDLER_FAILED", cause }));
-      return "retry";
-    }
+    return deliverWithPolicy({ context, spec, record, message }, async (deliveryCount) => {
+      // A crash during the first delivery shows only in SQS's count.
+      const redelivered = deliveryCount > 1 || record.receiveCount > 1;
+      const received = { ...toReceivedMessage(message, deliveryCount), redelivered };
+      return toOutcome(await runHandler(() => handler(received), stopping.signal));
+    });
   }
 
   // An explicit concurrency bounds the whole consumer. The default applies to each queue.
@@ -93,6 +87,9 @@ export function startConsumer(
       sqs,
       receiveSqs,
       url: source.url,
+      visibilitySeconds: source.destination
+        ? undefined
+        : getClientQueueVisibilitySeconds(context, spec),
       limit: sharedLimit ?? pLimit(defaultConcurrency),
       prefetchSize,
       waitTimeSeconds,

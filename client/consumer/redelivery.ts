@@ -1,5 +1,6 @@
 import { inspect } from "node:util";
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
+import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
@@ -8,7 +9,6 @@ import type { Message, TransportRecord } from "../../core/message/message.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
-import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { reportExhausted } from "./expired.ts";

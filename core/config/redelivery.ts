@@ -1,10 +1,10 @@
-import type { BrokerConfig } from "./broker-config.ts";
-import type { DeclaredConsumer } from "./declared-consumer.ts";
 import { type Destination, toDestination } from "../destination/destination.ts";
 import { formatSubscriptionName } from "../destination/durable-queue.ts";
 import { isExisting } from "../destination/existing.ts";
 import { mayWithhold } from "../destination/virtual.ts";
 import { isDeadLetterDestination, resolvePolicy, type StoredPolicy } from "../policy/policy.ts";
+import type { BrokerConfig } from "./broker-config.ts";
+import type { DeclaredConsumer } from "./declared-consumer.ts";
 
 /**
  * A redelivery limit that SQS enforces, for consumers that do not use the SpanMQ client. SQS moves
@@ -35,7 +35,10 @@ export function getDeliveryLimit(
 }
 
 /** Returns the visibility timeout that a destination's policy sets, if any. */
-export function findVisibilitySeconds({ destinationPolicies = [] }: BrokerConfig, destination: Destination): number | undefined {
+export function findVisibilitySeconds(
+  { destinationPolicies = [] }: BrokerConfig,
+  destination: Destination,
+): number | undefined {
   return resolvePolicy(destinationPolicies, destination).visibilityTimeoutSeconds;
 }
 

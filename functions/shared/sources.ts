@@ -1,8 +1,8 @@
 import type { AddressResolver } from "../../aws/shared/addresses.ts";
 import type { IntakeSource } from "../../core/broker/dispatch/shared/source.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import { listSqsRedrives } from "../../core/config/redelivery.ts";
 import type { ViewReader } from "../../core/ports/state.ts";
-import { listSqsRedrives } from "../../core/redelivery/sqs-redrive.ts";
 
 /**
  * Returns a function that identifies which of dispatch's source queues an ARN names: ingress (from

@@ -1,10 +1,10 @@
 import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import type { Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
+import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
-import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
 import type { Topology } from "../config/topology.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
 import { getTopicSources } from "../iam/existing.ts";

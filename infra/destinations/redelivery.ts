@@ -1,9 +1,9 @@
 import { Duration } from "aws-cdk-lib";
 import { type CfnQueue, type IQueue, Queue } from "aws-cdk-lib/aws-sqs";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
-import type { Addresses } from "../../core/destination/addresses.ts";
+import type { SqsRedrive } from "../../core/config/redelivery.ts";
 import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
-import type { SqsRedrive } from "../../core/redelivery/sqs-redrive.ts";
+import type { Addresses } from "../../core/destination/addresses.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { BrokerFunction } from "../constructs/function.ts";
 import {
@@ -26,9 +26,7 @@ export function getPolicyQueueOptions(
   config: BrokerConfig,
   name: string,
 ): { readonly visibilityTimeout?: Duration } {
-  const seconds = findVisibilitySeconds(config, {kind: "queue",
-    name,
-  });
+  const seconds = findVisibilitySeconds(config, { kind: "queue", name });
   return seconds === undefined ? {} : { visibilityTimeout: Duration.seconds(seconds) };
 }
 

@@ -11,6 +11,7 @@ import { ignoredKeys, isIgnoredKey } from "../../../core/config/schema/ignored-k
 import { jmsBridgeSchema } from "../../../core/config/schema/jms-bridge.ts";
 import { networkSchema } from "../../../core/config/schema/network.ts";
 import { policySchema } from "../../../core/config/schema/policy.ts";
+import { redeliverySchema } from "../../../core/config/schema/redelivery.ts";
 import { parseValidNetwork } from "./parse.ts";
 
 const chapters = (await readFile("docs/configuration.md", "utf8")).split(/^## /m);
@@ -43,6 +44,7 @@ test.for([
   { title: "Declared destination", schema: declaredObjectSchema },
   { title: "Declared consumer", schema: consumerSchema },
   { title: "Destination policy", schema: policySchema },
+  { title: "Redelivery policy", schema: redeliverySchema },
   { title: "Shared dead-letter strategy", schema: sharedSchema },
   { title: "Individual dead-letter strategy", schema: individualSchema },
   { title: "JMS bridge", schema: jmsBridgeSchema },

@@ -1,5 +1,6 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { getConnectorFilter } from "../../../config/connector-filter.ts";
+import { hasSqsRedrive } from "../../../config/redelivery.ts";
 import type { DemandGroup } from "../../../demand/demand.ts";
 import { computeLinkDemand, type LinkSource } from "../../../demand/link-demand.ts";
 import { computeLocalDemand, shouldPublishDemand } from "../../../demand/publish.ts";
@@ -10,7 +11,6 @@ import type { LinkId } from "../../../ids.ts";
 import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
-import { hasSqsRedrive } from "../../../redelivery/sqs-redrive.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
 import { canAutoCreate } from "../../auto-create.ts";
 import type { DestinationSnapshot, LinkSnapshot } from "../shared/snapshot.ts";

@@ -189,7 +189,8 @@ function createArrivalKeyResolver({
   const redrivenRefs = new Set([...records.filter(isRedriven), ...redriven].map(({ ref }) => ref));
   return ({ ref, message, plan, isCopy }) => {
     // Several subscriptions can fail on one message. Each counts as a consumer's own report.
-    if (source.kind === "exhausted") return getArrivalKey({ ...message, id: ref }, "ingress", message.destination);
+    if (source.kind === "exhausted")
+      return getArrivalKey({ ...message, id: ref }, "ingress", message.destination);
     const identity = redrivenRefs.has(ref) ? { ...message, id: ref } : message;
     if (isCopy) return getCopyKey(identity);
     return getArrivalKey(identity, source.kind, message.destination, getPlanLink(plan));

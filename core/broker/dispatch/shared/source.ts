@@ -1,4 +1,5 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
+import type { SqsRedrive } from "../../../config/redelivery.ts";
 import { type Addresses, getBrokerAddresses } from "../../../destination/addresses.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { parseTopicArn } from "../../../destination/topic-arn.ts";
@@ -13,7 +14,6 @@ import {
 } from "../../../message/decode/decode.ts";
 import type { Hash, TransportRecord } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
-import type { SqsRedrive } from "../../../redelivery/sqs-redrive.ts";
 import type { BacklogQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import { listBridgeOwners } from "../../bridge-owners.ts";
