@@ -28,6 +28,7 @@ const projects: Readonly<Record<string, Project>> = {
   local: {
     timeoutMs: 300_000,
     slow: [
+      "existing",
       "{hostile,scenes}/*",
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
