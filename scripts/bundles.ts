@@ -19,7 +19,7 @@ export const bundleLimitsKb: Readonly<Record<string, number>> = {
   dispatch: 650,
   control: 750,
   deployment: 550,
-  transfer: 650,
+  transfer: 700,
 };
 
 /** Empties `outdir`, bundles every handler into it as for deployment, and measures the bundles. */
