@@ -100,7 +100,9 @@ export function importTrail<M extends Portable>(message: M): M & Trailed {
   const { [trailProperty]: property, ...properties } = message.properties;
   if (property?.type !== "string") return message;
   const [id, marks] = String(property.value).split(";");
-  if (!id || !marks || !message.id?.includes(id)) return { ...message, properties };
+  // An AMQP broker shows the id as a UUID, with dashes.
+  const isBound = id && message.id?.replaceAll("-", "").includes(id.replaceAll("-", ""));
+  if (!isBound || !marks) return { ...message, properties };
   return { ...message, properties, bridgeTrail: marks.split(",") };
 }
 
