@@ -12,17 +12,15 @@ const messageTypeAttribute = "JMS_SQSMessageType";
 
 export function readJmsHeaders(
   attributes: NativeAttributes,
-): Pick<Message, "correlationId" | "replyTo" | "groupId" | "groupSequence" | "userId"> {
+): Pick<Message, "correlationId" | "replyTo" | "groupSequence" | "userId"> {
   const correlationId = readTextAttribute(attributes, "JMS_SQSCorrelationID");
   const replyQueue = readTextAttribute(attributes, "JMS_SQSReplyToQueueName");
   const userId = readTextAttribute(attributes, "JMSXUserID");
-  const groupId = readTextAttribute(attributes, "JMSXGroupID");
   const groupSequence = Number(attributes.JMSXGroupSeq?.value);
   return {
     ...(correlationId !== undefined && { correlationId }),
     ...(replyQueue !== undefined && { replyTo: toReplyDestination(replyQueue) }),
     ...(userId !== undefined && { userId }),
-    ...(groupId !== undefined && { groupId }),
     ...(Number.isSafeInteger(groupSequence) && { groupSequence }),
   };
 }

@@ -103,9 +103,11 @@ function readTransportFields(
   };
 }
 
-/** A message sent with the plain AWS SDK has no header, so its SQS group is its JMS group. */
+/** A message sent with the plain AWS SDK names its JMS group as a FIFO group or an attribute. */
 function readTransportGroup({ group, attributes }: TransportMessage): Pick<Message, "groupId"> {
-  return group !== undefined && attributes[headerAttribute] === undefined ? { groupId: group } : {};
+  if (attributes[headerAttribute] !== undefined) return {};
+  const groupId = group ?? readTextAttribute(attributes, "JMSXGroupID");
+  return groupId ? { groupId } : {};
 }
 
 /**

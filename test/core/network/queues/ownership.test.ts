@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
+import { buildMessage } from "../../../../core/message/decode/verify.ts";
 import type { RecordKind } from "../../../../core/model/records.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../../support/simulator/client.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
@@ -126,6 +127,15 @@ describe("message groups", () => {
     await net.run(5_000);
     await sendToGroups(net, ["g"]);
     expect([owner.bodies(), next.bodies()]).toEqual([["g", "close", "late"], ["g"]]);
+  });
+
+  test("a plain producer names the group in an attribute", () => {
+    const attributes = { JMSXGroupID: { type: "String", value: "g" } };
+    const record = { id: "1", sentAt: 0, body: "m", attributes };
+    const source = { destination: { kind: "queue", name: "jobs" } } as const;
+    expect(buildMessage(record, { signed: false, header: { v: 1 } }, source)).toMatchObject({
+      groupId: "g",
+    });
   });
 
   test("a dead owner's groups move whole", async () => {
