@@ -71,7 +71,8 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
     const shutdown = waitForShutdownSignal();
     const summary = summarizeNetwork(config, network, broker);
     if (flags.writeEnv !== undefined) writeEnvironmentFile(flags.writeEnv, summary.environment);
-    print(flags.json ? toJson(summary) : formatSummary(summary));
+    const report = pending.length > 0 ? { ...summary, pending } : summary;
+    print(flags.json ? toJson(report) : formatSummary(summary));
     const state = pending.length === 0 ? "ready" : "running";
     printStatus(`Network ${config.network} is ${state}. Press Ctrl-C to stop.`);
     await shutdown;

@@ -12,6 +12,7 @@ import {
 } from "../../core/destination/destination.ts";
 import { isPattern } from "../../core/destination/filter.ts";
 import { getAdvisoryFilter } from "../../core/link/advisory-filter.ts";
+import { carriesTemporary } from "../../core/link/temporary-routes.ts";
 import { getDeadLetterDestination } from "../../core/policy/dead-letters.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { aConnector, aNetwork, parseValidNetwork } from "../core/config/parse.ts";
@@ -145,6 +146,7 @@ function expectDefault(attribute: string, recorded: unknown): void {
     // Parsing a network replaces some keys, such as duplex and networkTTL.
     ...connectorSchema.parse({ to: connector.to }),
     ...connector,
+    bridgeTempDestinations: carriesTemporary(connector, toDestination("temp-queue://ID:a:c:1")),
     destinationFilter: getAdvisoryFilter(connector).join(),
   };
   if (attribute in changedDefaults) {
