@@ -45,8 +45,8 @@ export type Once<T> =
   | { readonly ran: true; readonly value: T; readonly settled: boolean }
   | { readonly skipped: "duplicate" }
   /**
-   * Another handler may still be processing this message. Redeliver the message after this many
-   * milliseconds.
+   * Another handler may still be processing this message, or the handler itself returned `later`.
+   * Redeliver the message after this many milliseconds.
    */
   | { readonly later: number };
 
@@ -96,12 +96,14 @@ export function once<M extends Identified, T>(
       handlerTimeoutMs: handlerTimeout,
       sendBatch: async () => {
         [result] = await Promise.allSettled([runHandler(message)]);
-        return [result.status === "fulfilled" ? { status: "accepted" } : handlerRejection];
+        const isHandled = result.status === "fulfilled" && !asksForRedelivery(result.value);
+        return [isHandled ? { status: "accepted" } : handlerRejection];
       },
     };
     const startedAt = now();
     const [deliveryResult] = await deliverOnce(strategy, [claim], startedAt);
     if (result?.status === "rejected") throw result.reason;
+    if (result && asksForRedelivery(result.value)) return { later: result.value.later };
     if (deliveryResult?.outcome === "delivered" && result) {
       return {
         ran: true,
@@ -113,6 +115,15 @@ export function once<M extends Identified, T>(
     if (deliveryResult?.outcome === "in-progress") return { later: deliveryResult.retryAfterMs };
     throw storeError(message, deliveryResult);
   };
+}
+
+function asksForRedelivery(value: unknown): value is { readonly later: number } {
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    "later" in value &&
+    typeof value.later === "number"
+  );
 }
 
 function buildClaim(message: Identified, scope: string | undefined): Delivery<null> {

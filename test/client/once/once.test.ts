@@ -40,6 +40,12 @@ function createFixture(store: OnceStore, { scope }: { readonly scope?: string } 
 
 function onceContract(name: string, open: () => Promise<OnceStore>) {
   return describe(`once with ${name}`, () => {
+    test("runs the handler again after it asked for a later delivery", async () => {
+      const { guarded } = createFixture(await open());
+      expect(await guarded(() => ({ later: 500 }))(message)).toEqual({ later: 500 });
+      expect(await guarded(() => "booked")(message)).toEqual(ran("booked"));
+    });
+
     test("runs a handler for a message, and not again for a copy of it", async () => {
       const { guarded, handled } = createFixture(await open());
       const handle = guarded(() => "booked");
