@@ -41,7 +41,13 @@ export async function create(env: Environment) {
     peers: createPeerDemandReader(addressResolver, createDynamoClients(setup, remoteCallLimits)),
     // Sends link health checks.
     probes: createProbeSender(addressResolver, peerSqs),
-    resources: createResourceManager({ addressResolver, network, sqs, sns }),
+    resources: createResourceManager({
+      addressResolver,
+      network,
+      sqs,
+      sns,
+      loadSettings: async () => (await sharedPorts.views.broker()).slice.deployment,
+    }),
     guard: createDestinationGuard({ addressResolver, sqs, sns }),
     // SNS subscriptions that SpanMQ did not create.
     foreign: createExternalSubscriptions({ addressResolver, sns }),

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Context } from "aws-lambda";
 import { sha256 } from "../aws/crypto/keys.ts";
 import { createSigningKeyStore } from "../aws/crypto/signing-key.ts";
+import { createResourceEditor } from "../aws/destinations/editor.ts";
 import { createResourceInventory } from "../aws/destinations/inventory.ts";
 import { createDeletionProtection } from "../aws/dynamodb/protection.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
@@ -20,6 +21,7 @@ import { createQueueDepths } from "../aws/sqs/depths.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
 import { createDeploymentHandler } from "./deployment.ts";
 import { readDepthLagMs, readEnvironment } from "./environment/broker.ts";
+import { handleLifecycleEvent } from "./lifecycle.ts";
 import { createLazy } from "./shared/lazy.ts";
 
 /**
@@ -35,7 +37,7 @@ export async function create(env: Environment) {
   const sqs = createSqsClients(setup, throttledCallLimits)(region);
   const sns = createSnsClients(setup, throttledCallLimits)(region);
   const dynamo = createDynamoClients(setup)(region);
-  return createDeploymentHandler({
+  const ports = {
     own,
     stateStore: createDynamoStateStore({ dynamo, table: own.stateTable, now: Date.now }),
     events: createEventSender({
@@ -44,6 +46,7 @@ export async function create(env: Environment) {
       peerSqs: createSqsClients(setup, remoteCallLimits),
     }),
     key: createSigningKeyStore(createSsmClients(setup)(region), own.keyParameter),
+    editor: createResourceEditor({ network, own, sqs, sns }),
     inventory: createResourceInventory({ network, own, sqs, sns }),
     existingTopics: createExistingTopics(sns),
     depths: createQueueDepths(addressResolver, sqs),
@@ -52,8 +55,11 @@ export async function create(env: Environment) {
     depthLag: readDepthLagMs(env),
     handlerTimeoutMs: timeoutSeconds * 1_000,
     clock: Date.now,
-    sleep: (ms) => sleep(ms),
-  });
+    sleep: (ms: number) => sleep(ms),
+  };
+  const handleDeployment = createDeploymentHandler(ports);
+  return async (event: unknown, context: Context) =>
+    (await handleLifecycleEvent(ports, event)) ?? handleDeployment(event, context);
 }
 
 const getHandler = createLazy(() => create(process.env));

@@ -23,7 +23,7 @@ const requestSchema = z.object({
  *
  * On Create and Update it runs after the other resources. It stores the broker's configuration,
  * creates the signing key and notifies the control function, which updates the routing state. On
- * Delete it runs first, and removes the queues and topics that were created at run time.
+ * Delete it runs once the bridges have stopped, and removes what was created at run time.
  *
  * It throws if the change would lose messages, and CloudFormation shows the error.
  */

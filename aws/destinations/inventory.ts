@@ -63,7 +63,7 @@ async function listByPrefix({ own, sqs, sns }: InventoryOptions): Promise<Dynami
   ];
 }
 
-async function readTags(
+export async function readTags(
   { own, sqs, sns }: InventoryOptions,
   { service, name }: DynamicResource,
 ): Promise<Tags> {
@@ -76,7 +76,7 @@ async function readTags(
   return Object.fromEntries(Tags.map(({ Key = "", Value }) => [Key, Value]));
 }
 
-function isCreatedByBroker({ network, own }: InventoryOptions, tags: Tags): boolean {
+export function isCreatedByBroker({ network, own }: InventoryOptions, tags: Tags): boolean {
   return (
     tags["spanmq:network"] === network &&
     tags["spanmq:broker"] === own.location.id &&

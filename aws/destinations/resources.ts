@@ -6,17 +6,21 @@ import {
   SetQueueAttributesCommand,
   type SQSClient,
 } from "@aws-sdk/client-sqs";
+import type { ResourceSettings } from "../../core/config/deployment/settings.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { findExisting, listExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import type { Resource, ResourceManager } from "../../core/ports/resources.ts";
 import type { AddressResolver, Endpoint, QueueEndpoint } from "../shared/addresses.ts";
 import { ignoreNotFound } from "../shared/errors.ts";
+import { getQueueEncryption } from "./encryption.ts";
 
 export interface ResourcesOptions {
   readonly addressResolver: () => Promise<AddressResolver>;
   /** The network name, for the resource tags. */
   readonly network: string;
+  /** Returns the broker's KMS key and custom tags, if it has any. */
+  readonly loadSettings?: () => Promise<ResourceSettings | undefined>;
   readonly sqs: SQSClient;
   readonly sns: SNSClient;
 }
@@ -41,6 +45,7 @@ const maxTopicMessageBytes = (256 - 8) * 1024;
 export function createResourceManager({
   addressResolver,
   network,
+  loadSettings,
   sqs,
   sns,
 }: ResourcesOptions): ResourceManager {
@@ -50,9 +55,11 @@ export function createResourceManager({
       if (isExistingResource(addresses, resource)) return;
       const endpoint = getResourceEndpoint(addresses, resource);
       const name = getPhysicalName(endpoint);
-      const tags = buildTags(network, addresses, resource, name);
-      if (endpoint.service === "sns") return createTopic(sns, name, tags);
+      const { encryptionKey, tags: customTags } = (await loadSettings?.()) ?? {};
+      const tags = { ...customTags, ...buildTags(network, addresses, resource, name) };
+      if (endpoint.service === "sns") return createTopic(sns, name, tags, encryptionKey);
       await createQueue(sqs, name, tags, {
+        ...getQueueEncryption(encryptionKey),
         ...(isFifoName(name) && fifoAttributes),
         ...(resource.make === "own-queue" && {
           Policy: buildClientQueuePolicy(addresses, endpoint.arn),
@@ -117,7 +124,6 @@ async function createQueue(
     // The longest retention that SQS allows, and its default visibility timeout.
     MessageRetentionPeriod: String(14 * 86_400),
     VisibilityTimeout: "30",
-    SqsManagedSseEnabled: "true",
     ...extraAttributes,
   };
   try {
@@ -137,10 +143,14 @@ async function createTopic(
   sns: SNSClient,
   name: string,
   tags: Record<string, string>,
+  keyArn: string | undefined,
 ): Promise<void> {
   const command = new CreateTopicCommand({
     Name: name,
-    Attributes: { MaximumMessageSize: String(maxTopicMessageBytes) },
+    Attributes: {
+      MaximumMessageSize: String(maxTopicMessageBytes),
+      ...(keyArn && { KmsMasterKeyId: keyArn }),
+    },
     Tags: Object.entries(tags).map(([Key, Value]) => ({ Key, Value })),
   });
   try {

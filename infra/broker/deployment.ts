@@ -21,6 +21,9 @@ export interface DeploymentProps {
  */
 export class Deployment extends Construct {
   readonly resource: CustomResource;
+  /** Lets other custom resources call the same handler. They must depend on `providerRole`. */
+  readonly serviceToken: string;
+  readonly providerRole: Role;
 
   constructor(
     scope: Construct,
@@ -48,6 +51,8 @@ export class Deployment extends Construct {
       frameworkOnEventRole: role.withoutPolicyUpdates(),
       logGroup,
     });
+    this.serviceToken = provider.serviceToken;
+    this.providerRole = role;
     this.resource = new CustomResource(this, "Resource", {
       resourceType: "Custom::SpanMQBroker",
       serviceToken: provider.serviceToken,

@@ -21,6 +21,9 @@ export interface FunctionsProps {
   readonly timeoutSeconds: number;
 }
 
+/** The locations of more brokers than this might not fit into Lambda's 4 KB of variables. */
+const maxListedBrokers = 25;
+
 interface HandlerOptions {
   readonly memorySize: number;
   readonly timeoutSeconds: number;
@@ -94,9 +97,8 @@ export class Functions extends Construct {
       environment: {
         SPANMQ_NETWORK: config.network,
         SPANMQ_BROKER: config.broker,
-        // The region and account of every broker.
         SPANMQ_PLACES: Stack.of(this).toJsonString(
-          config.brokers.map(({ id, region, account }) => ({ id, region, account })),
+          listKnownBrokers(config).map(({ id, region, account }) => ({ id, region, account })),
         ),
         SPANMQ_TIMEOUT_SECONDS: String(options.timeoutSeconds),
         POWERTOOLS_METRICS_NAMESPACE: "SpanMQ",
@@ -105,4 +107,14 @@ export class Functions extends Construct {
       },
     });
   }
+}
+
+/** In a large network, lists only this broker and its peers. The state table has the others. */
+function listKnownBrokers({ broker, brokers, connectors }: BrokerConfig): BrokerConfig["brokers"] {
+  if (brokers.length <= maxListedBrokers) return brokers;
+  const links = connectors
+    .map(({ from, to }) => [from, to])
+    .filter((ends) => ends.includes(broker));
+  const known = new Set([broker, ...links.flat()]);
+  return brokers.filter(({ id }) => known.has(id));
 }

@@ -52,15 +52,13 @@ export class BrokerResources extends Construct {
       sortKey: { name: "sk", type: AttributeType.STRING },
       billingMode: BillingMode.PAY_PER_REQUEST,
       pointInTimeRecoverySpecification: { pointInTimeRecoveryEnabled: true },
-      deletionProtection: true,
-      // The deployment handler lifts the protection when it accepts a stack deletion.
+      // The deployment function protects both tables until it accepts a stack deletion.
       removalPolicy: RemovalPolicy.DESTROY,
       ...(topology.peers.length > 0 && { resourcePolicy: createPeerReadPolicy(topology) }),
     });
     this.brain = this.stateTable;
     this.audit = new AuditTable(this, "Audit", {
       tableName: local.auditTable,
-      deletionProtection: true,
     });
     this.deadLetters = createBrokerQueue(this, "DeadLetters", {
       queueName: local.deadLettersQueue,

@@ -4,10 +4,14 @@ import type {
   BrokerLocation,
   NetworkConnector,
 } from "../../core/config/broker-config.ts";
+import { listKeyArns } from "../../core/config/deployment/settings.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
 import { sortBrokerConfig } from "./sort-config.ts";
 
 type BrokerId = BrokerLocation["id"];
+
+/** A broker's resource names, and the KMS keys that a role needs to use those resources. */
+export type LocalAddresses = Addresses & { readonly keyArns?: readonly string[] };
 
 /**
  * The network as seen from one broker. All resource names and ARNs are computed from the
@@ -16,7 +20,7 @@ type BrokerId = BrokerLocation["id"];
 export interface Topology {
   readonly config: BrokerConfig;
   /** The resource names and ARNs of this broker. */
-  readonly local: Addresses;
+  readonly local: LocalAddresses;
   /** Brokers with a connector to or from this one, each once. */
   readonly peers: readonly Addresses[];
   /** Connectors from this broker. Each has an undelivered queue in this stack. */
@@ -44,7 +48,7 @@ export function getTopology(unsortedConfig: BrokerConfig): Topology {
   const peerIds = new Set([...outgoing.map(({ to }) => to), ...incoming.map(({ from }) => from)]);
   return {
     config,
-    local: getAddresses(broker),
+    local: { ...getAddresses(broker), keyArns: listKeyArns(config.deployment) },
     peers: [...peerIds].sort().map(getAddresses),
     outgoing,
     incoming,

@@ -2,6 +2,8 @@ import { Annotations, type Stack } from "aws-cdk-lib";
 import { RegionInfo } from "aws-cdk-lib/region-info";
 import type { IConstruct } from "constructs";
 import { closest } from "fastest-levenshtein";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts";
 import { describeOwnerStatement, listOwnerStatements } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
 import { type ConfigWarning, describeConfigWarning } from "../../core/config/warnings/warning.ts";
@@ -32,6 +34,11 @@ export function reportNetworkWarnings(stack: Stack, network: Network): void {
 /** Adds the warnings to `stack`, except those that the same app has already reported. */
 export function reportWarnings(stack: Stack, warnings: readonly ConfigWarning[]): void {
   for (const warning of warnings) warnOnce(stack, warning.warning, describeConfigWarning(warning));
+}
+
+/** Only warns, because the limits have a margin and a stack just beyond them may be deployed. */
+export function reportStackLimits(stack: Stack, config: BrokerConfig): void {
+  for (const problem of checkBrokerLimits(config)) warnOnce(stack, "stack-limit", problem);
 }
 
 function warnOnce(stack: Stack, id: string, message: string): void {

@@ -86,6 +86,12 @@ export class BrokerFunction extends Construct {
   }
 }
 
+/** Whether this is a SpanMQ function that handles messages or events, rather than deployments. */
+export function isRuntimeFunction(resource: CfnFunction): boolean {
+  const entry: unknown = resource.getMetadata("spanmq:entry");
+  return entry !== undefined && entry !== "functions/deployment.entry.ts";
+}
+
 /** The package deploys prebuilt handlers. A checkout bundles its source, so it is never stale. */
 function selectCode(stack: Stack, entry: string): NodejsFunctionProps {
   if (!runsFromSource)

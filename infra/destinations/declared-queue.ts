@@ -4,9 +4,9 @@ import type { IFunction } from "aws-cdk-lib/aws-lambda";
 import { type CfnQueue, type DeadLetterQueue, type IQueue, Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
-import type { Addresses } from "../../core/destination/addresses.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
+import type { LocalAddresses } from "../config/topology.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import {
   createBrokerQueue,
@@ -21,6 +21,7 @@ import {
   grantClientConsume,
   grantConnect,
 } from "../iam/grants.ts";
+import { grantKeys } from "../settings/encryption.ts";
 
 export interface DeclaredQueueOptions {
   /**
@@ -38,7 +39,7 @@ export interface DeclaredQueueOptions {
 
 export interface DeclaredQueueProps extends DeclaredQueueOptions {
   readonly name: string;
-  readonly local: Addresses;
+  readonly local: LocalAddresses;
   /** The broker's dead-letter queue of the same type, standard or FIFO. */
   readonly deadLetters: Queue;
   /** Registers a consumer that does not use the SpanMQ client. */
@@ -177,6 +178,7 @@ export class DeclaredQueue extends Construct {
       resourceArns: [queueArn],
     });
     withKeyGrant(grant, consumer, this.#existing).applyBefore(eventSource);
+    grantKeys(consumer, local);
     declareConsumer({ destination: `queue://${name}`, count, priority });
   }
 }

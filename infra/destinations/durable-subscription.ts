@@ -2,17 +2,17 @@ import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import type { Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
 import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
-import type { Addresses } from "../../core/destination/addresses.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
-import type { Topology } from "../config/topology.ts";
+import type { LocalAddresses, Topology } from "../config/topology.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
 import { getTopicSources } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
 import { allowTopics } from "../iam/policies.ts";
+import { grantKeys } from "../settings/encryption.ts";
 
 export interface DurableSubscriptionProps {
-  readonly local: Addresses;
+  readonly local: LocalAddresses;
   readonly key: DurableKey;
   /** The logical name of the subscription's queue, from which its SQS name is derived. */
   readonly ownQueue: string;
@@ -33,6 +33,7 @@ export class DurableSubscription extends Construct {
   /** Collects the topic's messages, even while no consumer polls it. */
   readonly queue: Queue;
   readonly #queueArn: string;
+  readonly #local: LocalAddresses;
 
   constructor(
     scope: Construct,
@@ -41,6 +42,7 @@ export class DurableSubscription extends Construct {
   ) {
     super(scope, id);
     this.key = key;
+    this.#local = local;
     const queueName = local.clientQueue(ownQueue);
     this.#queueArn = local.queueArn(queueName);
     this.queue = createBrokerQueue(this, "Queue", { queueName, visibilitySeconds });
@@ -57,6 +59,7 @@ export class DurableSubscription extends Construct {
    * @param grantee The subscriber's function or role, in any stack.
    */
   grantConsume(grantee: IGrantable): Grant {
+    grantKeys(grantee, this.#local);
     return Grant.addToPrincipal({
       grantee,
       actions: [...consumeActions],

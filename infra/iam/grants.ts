@@ -1,6 +1,7 @@
 import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import { CfnFunction, type IFunction } from "aws-cdk-lib/aws-lambda";
-import type { Addresses } from "../../core/destination/addresses.ts";
+import type { LocalAddresses } from "../config/topology.ts";
+import { grantKeys } from "../settings/encryption.ts";
 import { getClientQueueArnPattern, restrictToPartitions, rowReadActions } from "./scopes.ts";
 
 /**
@@ -25,7 +26,7 @@ const clientReadCondition = restrictToPartitions(
  */
 export function grantClientConsume(
   grantee: IGrantable,
-  local: Addresses,
+  local: LocalAddresses,
   queueArns: readonly string[] = [],
 ): Grant {
   const consumeGrant = Grant.addToPrincipal({
@@ -52,7 +53,8 @@ export function grantClientConsume(
 }
 
 /** Lets a SpanMQ client read broker state and register its consumers through the control queue. */
-export function grantConnect(grantee: IGrantable, local: Addresses): Grant {
+export function grantConnect(grantee: IGrantable, local: LocalAddresses): Grant {
+  grantKeys(grantee, local);
   return Grant.addToPrincipal({
     grantee,
     actions: ["sqs:SendMessage"],

@@ -262,7 +262,10 @@ const rowWriteActions = ["dynamodb:PutItem", "dynamodb:UpdateItem", "dynamodb:De
  * Limits an action to queues and topics that this broker creates at run time. Only those have the
  * `spanmq:destination` tag, so the broker cannot delete a resource that CloudFormation owns.
  */
-function requireDynamicResourceTags(tag: "RequestTag" | "ResourceTag", { location }: Addresses) {
+export function requireDynamicResourceTags(
+  tag: "RequestTag" | "ResourceTag",
+  { location }: Addresses,
+) {
   return {
     StringEquals: { [`aws:${tag}/spanmq:broker`]: location.id },
     Null: { [`aws:${tag}/spanmq:destination`]: "false" },

@@ -1,4 +1,4 @@
-import { Lazy, Stack, Tags } from "aws-cdk-lib";
+import { Lazy, Stack } from "aws-cdk-lib";
 import type { Alarm } from "aws-cdk-lib/aws-cloudwatch";
 import { Construct } from "constructs";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
@@ -23,7 +23,7 @@ import { BrokerResources } from "../broker/resources.ts";
 import { Tick } from "../broker/tick.ts";
 import { sortBrokerConfig } from "../config/sort-config.ts";
 import { getTopology, type Topology } from "../config/topology.ts";
-import { reportNetworkWarnings, reportWarnings } from "../config/warnings.ts";
+import { reportNetworkWarnings, reportStackLimits, reportWarnings } from "../config/warnings.ts";
 import { BacklogAlarms } from "../constructs/alarms.ts";
 import {
   DeclaredQueue,
@@ -35,6 +35,8 @@ import {
   createDeclaredDurables,
   type DurableSubscription,
 } from "../destinations/durable-subscription.ts";
+import { addLifecycleResources } from "../lifecycle/lifecycle.ts";
+import { applyDeploymentSettings } from "../settings/apply.ts";
 import { allowCrossAccountBridges } from "./bridge-access.ts";
 import { type BrokerStackOptions, validateTimeout } from "./options.ts";
 
@@ -117,13 +119,14 @@ export class BrokerStack extends Stack {
       stackName: stackName(config.network, config.broker),
       env: { region: place.region, account: place.account },
     });
-    Tags.of(this).add("spanmq:network", config.network);
-    Tags.of(this).add("spanmq:broker", config.broker);
     reportNetworkWarnings(this, network);
+    reportStackLimits(this, config);
     this.broker = broker;
     this.#topology = topology;
     this.#timeoutSeconds = timeoutSeconds;
-    this.#backlogAlarms = new BacklogAlarms(alarmAfterSeconds);
+    this.#backlogAlarms = new BacklogAlarms(
+      alarmAfterSeconds ?? config.deployment?.alarmAfterSeconds,
+    );
 
     // Construct ids and their nesting determine logical ids. Changing them replaces resources.
     this.resources = new BrokerResources(this, "House", { topology, timeoutSeconds });
@@ -165,6 +168,13 @@ export class BrokerStack extends Stack {
     for (const { queue, fifoQueue } of [...this.incomingLinks, ...this.outgoingLinks])
       this.#backlogAlarms.watch(queue, fifoQueue);
     for (const { transfer } of this.bridges) this.#backlogAlarms.watch(transfer.undelivered);
+    addLifecycleResources(this, {
+      local: topology.local,
+      destinations: this.#destinations,
+      getConfig: () => this.#getFinalConfig(),
+    });
+    // This comes last, so that it covers every construct above.
+    applyDeploymentSettings(this, network, topology);
 
     this.house = this.resources;
     this.inbounds = this.incomingLinks;

@@ -9,10 +9,17 @@ import { sns } from "./families/sns.ts";
 import { sqs } from "./families/sqs.ts";
 import type { ResourceType } from "./resource-type.ts";
 
+/** A resource that only gets a name locally, whatever its properties. */
+const placeholder: ResourceType = {
+  ignored: [],
+  create: async ({ logicalId }) => ({ ref: logicalId }),
+};
+
 /** The CloudFormation resource types that run locally, grouped into one family per service. */
 const families = {
   CDK: cdk,
   CloudFormation: custom,
+  CloudWatch: { "AWS::CloudWatch::Alarm": placeholder, "AWS::CloudWatch::Dashboard": placeholder },
   DynamoDB: dynamodb,
   IAM: iam,
   Lambda: lambda,
@@ -27,7 +34,11 @@ export const resourceTypes: Readonly<Record<string, ResourceType>> = Object.assi
   ...Object.values(families),
 );
 
+/** A new emulator has no earlier destinations to check or update, and cannot protect tables. */
+const skippedCustomTypes = ["Custom::SpanMQGuard", "Custom::SpanMQDestinations"];
+
 export function findResourceType(name: string): ResourceType | undefined {
+  if (skippedCustomTypes.includes(name)) return placeholder;
   return name.startsWith("Custom::") ? customResource : resourceTypes[name];
 }
 

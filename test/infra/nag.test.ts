@@ -6,6 +6,7 @@ import type { NetworkInput } from "../../core/config/define-network.ts";
 import { parseNetworkOrThrow } from "../../infra/config/read-network.ts";
 import { buildNetwork } from "../../infra/stack/build-network.ts";
 import { anApp, pair } from "../support/template/networks.ts";
+import { production } from "../support/template/production.ts";
 
 // Ignore the developer's AWS account.
 vi.stubEnv("CDK_DEFAULT_ACCOUNT", undefined);
@@ -39,6 +40,7 @@ describe("cdk-nag's AwsSolutions", () => {
         links: ["a <-> b"],
       },
     },
+    { rule: "every deployment setting", network: production },
     { rule: "linked FIFO destinations", network: fifoNetwork },
     { rule: "backlog alarms", network: fifoNetwork, options: { alarmAfterSeconds: 300 } },
   ])("has no unacknowledged findings for $rule", ({ network, options }) => {

@@ -1,5 +1,4 @@
-import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PublishCommand } from "@aws-sdk/client-sns";
@@ -19,11 +18,8 @@ import {
 } from "../compat/support/queues.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "../compat/support/snapshot.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
+import { extractRelease, hasHistory, release } from "../support/release.ts";
 
-const release = "192ffa0";
-const hasHistory =
-  spawnSync("git", ["cat-file", "-e", `${release}^{commit}`], { cwd: currentCheckout }).status ===
-  0;
 const releasedCheckout = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
 
 const peerOf = { us: "eu", eu: "us" } as const;
@@ -36,27 +32,7 @@ const configuration: NetworkInput = {
 };
 
 beforeAll(() => {
-  if (!hasHistory) return;
-  const paths = [
-    "aws",
-    "client",
-    "core",
-    "functions",
-    "infra",
-    "tsconfig.json",
-    "package.json",
-    "package-lock.json",
-  ];
-  const archive = join(releasedCheckout, "release.tar");
-  execFileSync("git", ["archive", "--output", archive, release, ...paths], {
-    cwd: currentCheckout,
-  });
-  execFileSync("tar", ["-xf", archive, "-C", releasedCheckout]);
-  symlinkSync(
-    join(currentCheckout, "node_modules"),
-    join(releasedCheckout, "node_modules"),
-    "junction",
-  );
+  if (hasHistory) extractRelease(releasedCheckout);
 });
 
 afterAll(() => rmSync(releasedCheckout, { recursive: true }));

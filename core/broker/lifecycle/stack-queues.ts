@@ -66,9 +66,13 @@ export function listDeletedQueues(
   return { fed: listDeleted("fed"), resting: listDeleted("resting") };
 }
 
-/** Lists the JMS names of the declared queues, except existing ones, which outlive the stack. */
+/** Lists the JMS names of the declared queues, except existing and adopted ones. */
 export function listOwnedQueues(config: BrokerConfig): string[] {
-  return config.queues.filter((name) => !isExisting(config, { kind: "queue", name }));
+  return config.queues.filter(
+    (name) =>
+      !isExisting(config, { kind: "queue", name }) &&
+      !config.adoptedDestinations?.includes(`queue://${name}`),
+  );
 }
 
 /** Lists the broker's own queues that nothing would read once existing queues take their names. */

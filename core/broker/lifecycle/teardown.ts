@@ -8,6 +8,7 @@ import type {
 } from "../../ports/resources.ts";
 import type { StateStore } from "../../ports/state.ts";
 import type { ExistingTopics } from "../../ports/subscriptions.ts";
+import { listAdoptedNames } from "./dynamic-resources.ts";
 import {
   type CountPorts,
   countRemainingMessages,
@@ -39,14 +40,13 @@ export async function tearDownBroker(
   config: BrokerConfig,
   addresses: Addresses,
 ): Promise<readonly NonEmptyQueue[]> {
-  await closeBroker(ports, config);
-  const { dynamicResources, nonEmptyQueues } = await inspectOrReopen(ports, config, addresses);
-  if (nonEmptyQueues.length > 0) {
-    await reopenBroker(ports, config);
-    return nonEmptyQueues;
-  }
+  const { dynamicResources, nonEmptyQueues } = await closeIfEmpty(ports, config, addresses);
+  if (nonEmptyQueues.length > 0) return nonEmptyQueues;
   await ports.existingTopics.unsubscribeAll(config);
-  for (const resource of dynamicResources) await ports.inventory.remove(resource);
+  // CloudFormation deletes an adopted destination later, after its policy and event sources.
+  const adopted = listAdoptedNames(config, addresses);
+  for (const resource of dynamicResources)
+    if (!adopted.includes(resource.name)) await ports.inventory.remove(resource);
   // Turn off deletion protection so that CloudFormation can proceed, and delete the signing key.
   await ports.protection.lift();
   await ports.key.remove();
@@ -57,6 +57,18 @@ interface Inspection {
   /** The queues and topics that control created at run time. */
   readonly dynamicResources: readonly DynamicResource[];
   readonly nonEmptyQueues: readonly NonEmptyQueue[];
+}
+
+/** Closes the broker and counts its messages. Reopens it if any remain. Deletes nothing. */
+export async function closeIfEmpty(
+  ports: TeardownPorts,
+  config: BrokerConfig,
+  addresses: Addresses,
+): Promise<Inspection> {
+  await closeBroker(ports, config);
+  const inspection = await inspectOrReopen(ports, config, addresses);
+  if (inspection.nonEmptyQueues.length > 0) await reopenBroker(ports, config);
+  return inspection;
 }
 
 async function inspectOrReopen(

@@ -43,7 +43,13 @@ export async function updateBroker(
       await findUpdateBlockers(ports, before, config, addresses),
     );
   if (rejection !== undefined) return rejection;
-  await storeConfiguration(ports, config, await ports.key.ensure(), ports.clock());
+  try {
+    await storeConfiguration(ports, config, await ports.key.ensure(), ports.clock());
+  } catch (error) {
+    // The CDK sends no Delete event after a failed Create, so nothing else would remove the key.
+    if (!before) await ports.key.remove();
+    throw error;
+  }
   const keptQueues = listOwnedQueues(config);
   const deletedQueues = (before ? listOwnedQueues(before) : [])
     .filter((name) => !keptQueues.includes(name))

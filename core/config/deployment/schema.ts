@@ -11,7 +11,7 @@ const retentionDays = [
 const keyArnSchema = patternSchema(
   "must be the ARN of a KMS key, such as arn:aws:kms:eu-west-1:123456789012:key/…; " +
     "IAM policies cannot name an alias or a bare key id",
-  /^arn:aws[a-z-]*:kms:[a-z0-9-]+:\d{12}:key\/[A-Za-z0-9-]{1,64}$/,
+  /^arn:aws[a-z-]*:kms:[a-z0-9-]+:\d{12}:key\/([\da-f-]{36}|mrk-[\da-f]{32})$/,
 );
 
 /** The `deployment` object of a network or a broker. */

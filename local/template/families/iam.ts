@@ -7,7 +7,14 @@ const policyProperties = ["Groups", "PolicyDocument", "Roles", "Users"];
 export const iam: Family = {
   "AWS::IAM::Role": defineResourceType({
     applied: { RoleName: z.string().optional() },
-    ignored: ["AssumeRolePolicyDocument", "Description", "ManagedPolicyArns", "Policies", "Tags"],
+    ignored: [
+      "AssumeRolePolicyDocument",
+      "Description",
+      "ManagedPolicyArns",
+      "PermissionsBoundary",
+      "Policies",
+      "Tags",
+    ],
     create(role, context) {
       const name = role.properties.RoleName ?? generateName(context, role, 64);
       return {

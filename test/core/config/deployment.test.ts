@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { aConnector, aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
 
-const usKey = "arn:aws:kms:us-east-1:123456789012:key/abc";
+const usKey = "arn:aws:kms:us-east-1:123456789012:key/11111111-1111-1111-1111-111111111111";
 
 test("a broker overrides the network's settings and adds to its tags", () => {
   const shared = { logLevel: "WARN", logRetentionDays: "90", tags: { team: "a", env: "prod" } };

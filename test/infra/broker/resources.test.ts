@@ -144,17 +144,13 @@ describe("every broker's template", () => {
     expect(table("audit").properties.ResourcePolicy).toBeUndefined();
   });
 
-  test.for(["brain", "audit"])(
-    "sys-%s is on-demand, and is deleted with the stack only once its protection is lifted",
-    (name) => {
-      const { properties, deletionPolicy } = table(name);
-      expect(properties).toMatchObject({
-        DeletionProtectionEnabled: true,
-        BillingMode: "PAY_PER_REQUEST",
-      });
-      expect(deletionPolicy).toBe("Delete");
-    },
-  );
+  test.for(["brain", "audit"])("sys-%s is on-demand, and is deleted with the stack", (name) => {
+    const { properties, deletionPolicy } = table(name);
+    expect(properties).toMatchObject({
+      BillingMode: "PAY_PER_REQUEST",
+    });
+    expect(deletionPolicy).toBe("Delete");
+  });
 
   test("size limits reserve 8 KiB for the SpanMQ header", () => {
     const limit = (name: string) =>

@@ -116,10 +116,10 @@ describe("the deployment custom resource", () => {
     });
   });
 
-  test("depends on all other resources", () => {
+  test("depends on all AWS resources", () => {
     const own = /^Deployment/;
     const others = us.resources
-      .filter(({ logicalId }) => !own.test(logicalId))
+      .filter(({ logicalId, type }) => !own.test(logicalId) && !type.startsWith("Custom::"))
       .map(({ logicalId }) => logicalId);
     expect(last?.dependsOn).toEqual(expect.arrayContaining(others));
   });

@@ -16,6 +16,10 @@ export interface Cloud extends Pick<RunningNetwork, "clientsFor" | "environmentF
    * Deploying the same `input` object again reuses its assembly.
    */
   deploy(input: NetworkInput): Promise<string>;
+  /** Returns the cloud assembly that a checkout, by default this one, builds for a network. */
+  synthesise(input: NetworkInput, checkout?: string): Promise<string>;
+  /** Deploys the stacks of an assembly that match a name or pattern. */
+  deployStack(assembly: string, stack: string): Promise<void>;
   /** Destroys one broker's stack. */
   destroy(assembly: string, stack: string): Promise<void>;
   /** Sends a raw HTTP request to a service whose SDK is not installed. Returns the body. */
@@ -34,8 +38,9 @@ type PlainRequest = Pick<RequestInit, "method" | "body"> & {
   readonly headers?: Readonly<Record<string, string>>;
 };
 
-/** Skips approval prompts and shortens the wait for queue depths, which never lag on MiniStack. */
-const deployFlags = ["--require-approval", "never", "--context", "spanmq:depthLagSeconds=3"];
+/** Shortens the wait for queue depths, which never lag on MiniStack. */
+const contextFlags = ["--context", "spanmq:depthLagSeconds=3"];
+const deployFlags = ["--require-approval", "never", ...contextFlags];
 
 /** Starts MiniStack, an AWS emulator with CloudFormation and Lambda, as the account. */
 export async function startMiniStackCloud(command: string): Promise<Cloud> {
@@ -89,6 +94,15 @@ export async function startMiniStackCloud(command: string): Promise<Cloud> {
       await cdk("deploy", "--all", ...app, ...deployFlags);
       return assembly;
     },
+    synthesise: async (input, checkout = ".") => {
+      const assembly = await mkdtemp(join(folder, "assembly-"));
+      const network = `${assembly}.jsonc`;
+      await writeFile(network, JSON.stringify(input));
+      const app = ["--app", `node "${checkout}/infra/app.ts"`, "--context", `network=${network}`];
+      await cdk("synth", "--quiet", "--output", assembly, ...app, ...contextFlags);
+      return assembly;
+    },
+    deployStack: (assembly, stack) => cdk("deploy", stack, "--app", assembly, ...deployFlags),
     destroy: (assembly, stack) => cdk("destroy", stack, "--app", assembly, "--force"),
     sendRequest: async (region, service, path, request = {}) => {
       // MiniStack routes by the credential scope and does not verify the signature.

@@ -4,8 +4,6 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-const version = "1.5.33";
-const venvFolder = join(import.meta.dirname, "../../../.cache", `ministack-${version}`);
 const run = promisify(execFile);
 
 /** Returns the version of the `python3` on PATH, or `undefined` if it cannot run. */
@@ -21,9 +19,14 @@ export async function getPythonVersion(): Promise<string | undefined> {
   }
 }
 
-/** Installs MiniStack from PyPI under .cache, unless it is there, and returns its executable. */
-export async function installMiniStack(): Promise<string> {
-  const command = join(venvFolder, "bin", "ministack");
+export function installMiniStack(): Promise<string> {
+  return installPythonTool("ministack", "1.5.33");
+}
+
+/** Installs a program from PyPI under .cache, unless it is there, and returns its executable. */
+export async function installPythonTool(name: string, version: string): Promise<string> {
+  const venvFolder = join(import.meta.dirname, "../../../.cache", `${name}-${version}`);
+  const command = join(venvFolder, "bin", name);
   if (existsSync(command)) return command;
   // Remove what an interrupted installation left behind.
   await rm(venvFolder, { recursive: true, force: true });
@@ -36,13 +39,13 @@ export async function installMiniStack(): Promise<string> {
       "install",
       "--quiet",
       "--disable-pip-version-check",
-      `ministack==${version}`,
+      `${name}==${version}`,
     ]);
   } catch (cause) {
     const reason =
       (cause as { readonly stderr?: string }).stderr?.trim().split("\n").at(-1) || String(cause);
     throw new Error(
-      `Cannot install MiniStack ${version} in .cache with python3 -m venv and pip: ${reason}`,
+      `Cannot install ${name} ${version} in .cache with python3 -m venv and pip: ${reason}`,
       { cause },
     );
   }

@@ -1,0 +1,92 @@
+import { isExisting } from "../../destination/existing.ts";
+import type { BrokerConfig, NetworkConnector } from "../broker-config.ts";
+import { listLinkLanes } from "../fifo-lanes.ts";
+import { getBrokerConfig, type Network } from "../network.ts";
+
+/** CloudFormation's quota per stack. */
+const maxResources = 500;
+/** Each peer adds to the control queue's policy (8 KB) and the functions' environment (4 KB). */
+const maxPeers = 25;
+/** Each link queue adds to the dispatch role's policies, of which IAM allows ten. */
+const maxLinkQueues = 100;
+/** The configuration shares a DynamoDB item (400 KB) with keys, and is in the template (1 MB). */
+const maxConfigBytes = 256_000;
+/** The brokers of a large mesh all have the same problems. */
+const maxReported = 5;
+
+/** Describes each stack limit that a network exceeds, with its remedy. Needs no synthesis. */
+export function checkStackLimits(network: Network): string[] {
+  const problems: string[] = [];
+  for (const { id } of network.brokers) {
+    if (problems.length >= maxReported) break;
+    problems.push(...checkBrokerLimits(getBrokerConfig(network, id)));
+  }
+  return problems;
+}
+
+/** Describes each limit that one broker's stack exceeds. */
+export function checkBrokerLimits(config: BrokerConfig): string[] {
+  const links = listLinks(config);
+  const limits = [
+    {
+      label: "CloudFormation resources",
+      count: estimateResources(config),
+      max: maxResources,
+      remedy:
+        "declare fewer destinations and let a pattern create them on first use, as in " +
+        '"autoCreateDestinations": ["queue://orders.>"], or move some destinations, links or ' +
+        "bridges to a second broker",
+    },
+    {
+      label: "linked brokers",
+      count: new Set(links.map(({ from, to }) => (from === config.broker ? to : from))).size,
+      max: maxPeers,
+      remedy: "link the brokers through several hubs, and raise networkTTL",
+    },
+    {
+      label: "link queues",
+      count: links.flatMap(listLinkLanes).length,
+      max: maxLinkQueues,
+      remedy: "merge parallel connectors, or exclude FIFO destinations from some",
+    },
+    {
+      label: "bytes of configuration",
+      count: countJsonBytes(config),
+      max: maxConfigBytes,
+      remedy:
+        "each broker stores every link of the network, so use hubs instead of a full mesh, " +
+        "replace lists of names with patterns, or split the network",
+    },
+  ];
+  return limits
+    .filter(({ count, max }) => count > max)
+    .map(
+      ({ label, count, max, remedy }) =>
+        `\`brokers.${config.broker}\`: needs ${count} ${label}, but the limit is ${max}; ${remedy}`,
+    );
+}
+
+/** Returns an upper bound on a stack's resources. A queue or topic counts with its policy. */
+export function estimateResources(config: BrokerConfig): number {
+  const { broker, consumers, jmsBridges = [], deployment = {} } = config;
+  const queues = config.queues.filter((name) => !isExisting(config, { kind: "queue", name }));
+  const topics = config.topics.filter((name) => !isExisting(config, { kind: "topic", name }));
+  const durables = consumers.filter(({ ownQueue }) => ownQueue !== undefined);
+  const linkQueues = listLinks(config).flatMap(listLinkLanes).length;
+  const bridges = jmsBridges.filter(({ owner }) => owner === broker).length;
+  const destinations = queues.length + topics.length + durables.length;
+
+  let count = 55 + 2 * destinations + 3 * linkQueues + 16 * bridges;
+  if (deployment.alarmAfterSeconds) count += config.queues.length + linkQueues + bridges;
+  if (deployment.alarmTopic) count += 11 + 2 * bridges;
+  return count;
+}
+
+function listLinks({ broker, connectors }: BrokerConfig): NetworkConnector[] {
+  return connectors.filter(({ from, to }) => from === broker || to === broker);
+}
+
+/** Counts UTF-8 bytes: each escape sequence of the URI encoding stands for one. */
+function countJsonBytes(value: object): number {
+  return encodeURI(JSON.stringify(value)).replace(/%../g, "x").length;
+}

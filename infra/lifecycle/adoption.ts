@@ -1,0 +1,80 @@
+import { type CfnResource, CustomResource, Lazy, RemovalPolicy, Stack } from "aws-cdk-lib";
+import { CfnTopic } from "aws-cdk-lib/aws-sns";
+import { CfnQueue } from "aws-cdk-lib/aws-sqs";
+import type { Construct, IDependable } from "constructs";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { Addresses } from "../../core/destination/addresses.ts";
+import { toDestination } from "../../core/destination/destination.ts";
+import { visitResources } from "../constructs/visit.ts";
+
+/** A queue or topic that CloudFormation creates. `functions/lifecycle.ts` parses this. */
+interface DeclaredResource {
+  readonly service: "sqs" | "sns";
+  readonly name: string;
+  readonly destination?: string | undefined;
+}
+
+interface AdoptionProps {
+  readonly local: Addresses;
+  readonly serviceToken: string;
+  /** What the deployment function needs in order to run. */
+  readonly prerequisites: readonly IDependable[];
+  /** Returns the configuration, including the destinations declared in CDK code so far. */
+  readonly getConfig: () => BrokerConfig;
+}
+
+/**
+ * Lets a stack declare destinations that its broker created on first use.
+ *
+ * CloudFormation cannot create a resource whose name is taken, so the deployment function manages
+ * those in `adoptedDestinations`. It checks the other names first, to explain a conflict.
+ */
+export function addAdoption(destinations: Construct, props: AdoptionProps): void {
+  const { local, serviceToken, prerequisites, getConfig } = props;
+  const adoptedNames = (getConfig().adoptedDestinations ?? []).map((key) =>
+    local.resourceName(toDestination(key)),
+  );
+  const created: DeclaredResource[] = [];
+  function register(resource: CfnResource, service: "sqs" | "sns", name?: string): void {
+    if (!name?.startsWith(local.prefix)) return;
+    if (adoptedNames.includes(name)) convertToCustomResource(resource, serviceToken);
+    else created.push({ service, name });
+  }
+  visitResources(destinations, CfnQueue, (queue) => register(queue, "sqs", queue.queueName));
+  visitResources(destinations, CfnTopic, (topic) => register(topic, "sns", topic.topicName));
+
+  const nameCheck = new CustomResource(Stack.of(destinations), "SpanMQDestinations", {
+    resourceType: "Custom::SpanMQDestinations",
+    serviceToken,
+    // There is nothing to delete, and version 0.1 could not handle the event after a rollback.
+    removalPolicy: RemovalPolicy.RETAIN,
+    properties: {
+      resources: Lazy.uncachedString({
+        produce: () => JSON.stringify(addDestinationKeys(created, getConfig(), local)),
+      }),
+    },
+  });
+  nameCheck.node.addDependency(...prerequisites);
+  destinations.node.addDependency(nameCheck);
+}
+
+/** The resource keeps its properties and references, so grants, policies and alarms still work. */
+function convertToCustomResource(resource: CfnResource, serviceToken: string): void {
+  resource.addOverride("Type", "Custom::SpanMQAdopted");
+  resource.addPropertyOverride("ServiceToken", serviceToken);
+  // CloudFormation does not allow a logical id to change its type.
+  resource.overrideLogicalId(`Adopted${resource.node.addr}`);
+}
+
+function addDestinationKeys(
+  resources: readonly DeclaredResource[],
+  { queues, topics }: BrokerConfig,
+  local: Addresses,
+): DeclaredResource[] {
+  const keys = new Map<string, string>();
+  for (const name of queues) keys.set(local.queue(name), `queue://${name}`);
+  for (const name of topics) keys.set(local.topic(name), `topic://${name}`);
+  return resources
+    .map((resource) => ({ ...resource, destination: keys.get(resource.name) }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}

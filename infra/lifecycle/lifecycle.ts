@@ -1,0 +1,65 @@
+import { Stack } from "aws-cdk-lib";
+import type { Construct } from "constructs";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { Addresses } from "../../core/destination/addresses.ts";
+import type { Deployment } from "../broker/deployment.ts";
+import type { Functions } from "../broker/functions.ts";
+import type { BrokerResources } from "../broker/resources.ts";
+import type { Permission } from "../constructs/function.ts";
+import { requireDynamicResourceTags } from "../iam/roles.ts";
+import { getAllQueuesArnPattern, getTopicArnPattern } from "../iam/scopes.ts";
+import { addAdoption } from "./adoption.ts";
+import { addGuard } from "./guard.ts";
+
+interface BrokerParts {
+  readonly resources: BrokerResources;
+  readonly functions: Functions;
+  readonly deployment: Deployment;
+}
+
+interface LifecycleProps {
+  readonly local: Addresses;
+  /** The parent of the declared destinations. */
+  readonly destinations: Construct;
+  /** Returns the configuration, including what CDK code has declared so far. */
+  readonly getConfig: () => BrokerConfig;
+}
+
+/** Adds the custom resources that run before and after a broker's `Deployment`. */
+export function addLifecycleResources(
+  { resources, functions, deployment }: BrokerParts,
+  { local, destinations, getConfig }: LifecycleProps,
+): void {
+  const { serviceToken, providerRole } = deployment;
+  const prerequisites = [providerRole, functions.deployment, resources.stateTable];
+  addAdoption(destinations, { local, serviceToken, prerequisites, getConfig });
+  addGuard(Stack.of(deployment), serviceToken, getConfig);
+  for (const permission of listPermissions(local, getConfig()))
+    functions.deployment.allow(permission);
+}
+
+/** The edit permission is always granted, because removing a setting needs it too. */
+function listPermissions(
+  local: Addresses,
+  { adoptedDestinations = [] }: BrokerConfig,
+): Permission[] {
+  const resources = [getAllQueuesArnPattern(local), getTopicArnPattern(local)];
+  const edit = {
+    actions: [
+      "sqs:SetQueueAttributes",
+      "sqs:TagQueue",
+      "sqs:UntagQueue",
+      "sns:SetTopicAttributes",
+      "sns:TagResource",
+      "sns:UntagResource",
+    ],
+    resources,
+    conditions: requireDynamicResourceTags("ResourceTag", local),
+  };
+  const create = {
+    actions: ["sqs:CreateQueue", "sqs:TagQueue", "sns:CreateTopic", "sns:TagResource"],
+    resources,
+    conditions: requireDynamicResourceTags("RequestTag", local),
+  };
+  return adoptedDestinations.length > 0 ? [edit, create] : [edit];
+}

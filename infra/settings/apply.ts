@@ -1,0 +1,78 @@
+import { type Stack, Tags } from "aws-cdk-lib";
+import { CfnRole } from "aws-cdk-lib/aws-iam";
+import { CfnEventSourceMapping, CfnFunction } from "aws-cdk-lib/aws-lambda";
+import { CfnLogGroup } from "aws-cdk-lib/aws-logs";
+import type { IConstruct } from "constructs";
+import type { DeploymentSettings } from "../../core/config/deployment/schema.ts";
+import type { Network } from "../../core/config/network.ts";
+import { buildArn, getPartition } from "../../core/destination/location.ts";
+import type { Topology } from "../config/topology.ts";
+import { BrokerFunction, isRuntimeFunction } from "../constructs/function.ts";
+import { visitResources } from "../constructs/visit.ts";
+import { addDashboard } from "./dashboard.ts";
+import { encryptResources, grantKeys, listReachableKeys } from "./encryption.ts";
+import { addNotifications } from "./notifications.ts";
+import { omitUnavailableProperties } from "./regions.ts";
+
+/**
+ * Applies the network file's `deployment` settings to a broker's stack. Call it once the broker's
+ * constructs exist. It also covers what is added inside them later, such as declared queues. The
+ * app's own constructs in the stack get only the tags and the permissions boundary.
+ */
+export function applyDeploymentSettings(stack: Stack, network: Network, topology: Topology): void {
+  const settings = topology.config.deployment ?? {};
+  const functions = stack.node.findAll().filter((node) => node instanceof BrokerFunction);
+  const keyArns = listReachableKeys(network, topology);
+  for (const handler of functions) {
+    grantKeys(handler.role, { keyArns });
+    if (settings.logLevel)
+      handler.function.addEnvironment("POWERTOOLS_LOG_LEVEL", settings.logLevel.toUpperCase());
+  }
+  for (const scope of stack.node.children) configureResources(scope, settings);
+  addTags(stack, topology);
+  if (settings.permissionsBoundary) addBoundary(stack, topology, settings.permissionsBoundary);
+  if (settings.alarmTopic) addNotifications(stack, topology, settings.alarmTopic);
+  if (settings.dashboard) addDashboard(stack, topology, functions);
+  omitUnavailableProperties(stack);
+}
+
+function configureResources(
+  scope: IConstruct,
+  { encryptionKey, logRetentionDays, memorySize, maxConcurrency }: DeploymentSettings,
+): void {
+  if (encryptionKey) encryptResources(scope, encryptionKey);
+  if (logRetentionDays)
+    visitResources(scope, CfnLogGroup, (group) => {
+      group.retentionInDays = logRetentionDays;
+    });
+  if (memorySize)
+    visitResources(scope, CfnFunction, (handler) => {
+      if (isRuntimeFunction(handler)) handler.memorySize = memorySize;
+    });
+  // Reserved concurrency is not used, because an account with a low quota rejects it.
+  if (maxConcurrency)
+    visitResources(scope, CfnEventSourceMapping, (mapping) => {
+      mapping.scalingConfig ??= { maximumConcurrency: maxConcurrency };
+    });
+}
+
+function addTags(stack: Stack, { config }: Topology): void {
+  const tags = {
+    ...config.deployment?.tags,
+    "spanmq:network": config.network,
+    "spanmq:broker": config.broker,
+  };
+  // CloudFormation copies stack tags to event source mappings, which other partitions cannot tag.
+  const excludeResourceTypes = getPartition(stack.region) === "aws" ? [] : ["aws:cdk:stack"];
+  for (const [key, value] of Object.entries(tags))
+    Tags.of(stack).add(key, value, { excludeResourceTypes });
+}
+
+function addBoundary(stack: Stack, { local }: Topology, nameOrArn: string): void {
+  const policyArn = nameOrArn.startsWith("arn:")
+    ? nameOrArn
+    : buildArn("iam", local.location, `policy/${nameOrArn.replace(/^\//, "")}`);
+  visitResources(stack, CfnRole, (role) => {
+    role.permissionsBoundary ??= policyArn;
+  });
+}

@@ -1,0 +1,71 @@
+import { Duration, type Stack } from "aws-cdk-lib";
+import {
+  Dashboard,
+  GraphWidget,
+  type IMetric,
+  MathExpression,
+  Metric,
+  Stats,
+} from "aws-cdk-lib/aws-cloudwatch";
+import { hasFifoIngress, listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import type { Topology } from "../config/topology.ts";
+import type { BrokerFunction } from "../constructs/function.ts";
+
+const period = Duration.minutes(1);
+const age = "ApproximateAgeOfOldestMessage";
+const depth = "ApproximateNumberOfMessagesVisible";
+
+/** Adds a CloudWatch dashboard, named after the stack, of a broker's traffic and health. */
+export function addDashboard(
+  stack: Stack,
+  topology: Topology,
+  functions: readonly BrokerFunction[],
+): void {
+  const graphs = { ...getMessageGraphs(topology), ...getFunctionGraphs(functions) };
+  const widgets = Object.entries(graphs)
+    .filter(([, metrics]) => metrics.length > 0)
+    .map(([title, left]) => new GraphWidget({ title, left, width: 8 }));
+  new Dashboard(stack, "SpanMQDashboard", { dashboardName: stack.stackName, widgets: [widgets] });
+}
+
+function getMessageGraphs(topology: Topology): Record<string, IMetric[]> {
+  const { config, local, incoming, outgoing } = topology;
+  const inbound = incoming.flatMap((link) =>
+    listLinkLanes(link).map((fifo) => local.inboundQueue(link.from, link.name, fifo)),
+  );
+  const undelivered = outgoing.flatMap((link) =>
+    listLinkLanes(link).map((fifo) => local.undeliveredQueue(link.name, fifo)),
+  );
+  for (const { owner, name } of config.jmsBridges ?? [])
+    if (owner === config.broker) undelivered.push(local.bridgeQueue(name, "undelivered"));
+  const inputs = [local.ingressQueue, local.controlQueue];
+  const deadLetters = [local.deadLettersQueue];
+  if (hasFifoIngress(config)) {
+    inputs.push(local.ingressFifoQueue);
+    deadLetters.push(local.deadLettersFifoQueue);
+  }
+  const expression = `SEARCH('Namespace="SpanMQ" broker="${config.broker}"', 'Sum', 60)`;
+  return {
+    "Routing outcomes": [new MathExpression({ expression, label: "", period })],
+    "Input lag in seconds": getQueueMetrics(age, inputs),
+    "Incoming link lag in seconds": getQueueMetrics(age, inbound),
+    "Undelivered messages": getQueueMetrics(depth, undelivered),
+    "Dead letters": getQueueMetrics(depth, deadLetters),
+  };
+}
+
+function getFunctionGraphs(functions: readonly BrokerFunction[]): Record<string, IMetric[]> {
+  const getMetrics = (name: string, statistic: string) =>
+    functions.map((handler) => handler.function.metric(name, { statistic, period }));
+  return {
+    "Function errors": getMetrics("Errors", Stats.SUM),
+    "Function throttles": getMetrics("Throttles", Stats.SUM),
+    "Concurrent invocations": getMetrics("ConcurrentExecutions", Stats.MAXIMUM),
+    "Function duration, p99": getMetrics("Duration", Stats.p(99)),
+  };
+}
+
+function getQueueMetrics(metricName: string, queues: readonly string[]): IMetric[] {
+  const common = { namespace: "AWS/SQS", metricName, statistic: Stats.MAXIMUM, period };
+  return queues.map((QueueName) => new Metric({ ...common, dimensionsMap: { QueueName } }));
+}

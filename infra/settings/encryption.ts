@@ -1,0 +1,46 @@
+import { CfnTable } from "aws-cdk-lib/aws-dynamodb";
+import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
+import { CfnTopic } from "aws-cdk-lib/aws-sns";
+import { CfnQueue } from "aws-cdk-lib/aws-sqs";
+import type { IConstruct } from "constructs";
+import { listKeyArns } from "../../core/config/deployment/settings.ts";
+import { keyActions } from "../../core/config/existing-access.ts";
+import type { Network } from "../../core/config/network.ts";
+import type { LocalAddresses, Topology } from "../config/topology.ts";
+import { visitResources } from "../constructs/visit.ts";
+
+/** Encrypts the queues, topics and tables in `scope` with a customer's KMS key. */
+export function encryptResources(scope: IConstruct, keyArn: string): void {
+  visitResources(scope, CfnQueue, (queue) => {
+    queue.kmsMasterKeyId = keyArn;
+    queue.sqsManagedSseEnabled = false;
+  });
+  visitResources(scope, CfnTopic, (topic) => {
+    topic.kmsMasterKeyId = keyArn;
+  });
+  visitResources(scope, CfnTable, (table) => {
+    table.sseSpecification = { sseEnabled: true, sseType: "KMS", kmsMasterKeyId: keyArn };
+  });
+}
+
+/** Lists the keys of a broker and of the brokers that its links and bridges reach. */
+export function listReachableKeys({ brokers }: Network, { config, peers }: Topology): string[] {
+  const reachable = new Set([
+    config.broker,
+    ...peers.map(({ location }) => location.id),
+    ...(config.jmsBridges ?? []).map(({ target }) => target.broker),
+  ]);
+  const keyArns = brokers
+    .filter(({ id }) => reachable.has(id))
+    .flatMap(({ deployment }) => listKeyArns(deployment));
+  return [...new Set(keyArns)].sort();
+}
+
+/** Lets a role use a broker's KMS keys, if it has any. */
+export function grantKeys(
+  grantee: IGrantable,
+  { keyArns = [] }: Pick<LocalAddresses, "keyArns">,
+): void {
+  if (keyArns.length > 0)
+    Grant.addToPrincipal({ grantee, actions: [...keyActions], resourceArns: [...keyArns] });
+}

@@ -1,0 +1,83 @@
+import { type CfnResource, Duration, type Stack } from "aws-cdk-lib";
+import { Alarm, Metric, Stats, TreatMissingData } from "aws-cdk-lib/aws-cloudwatch";
+import { SnsAction } from "aws-cdk-lib/aws-cloudwatch-actions";
+import { CfnFunction } from "aws-cdk-lib/aws-lambda";
+import { Topic } from "aws-cdk-lib/aws-sns";
+import { CfnQueue } from "aws-cdk-lib/aws-sqs";
+import type { Topology } from "../config/topology.ts";
+import { isRuntimeFunction } from "../constructs/function.ts";
+import { visitConstructs, visitResources } from "../constructs/visit.ts";
+
+const period = Duration.minutes(1);
+
+/** Adds alarms for the broker's health, and connects all of the broker's alarms to a topic. */
+export function addNotifications(stack: Stack, topology: Topology, nameOrArn: string): void {
+  const topicArn = nameOrArn.startsWith("arn:") ? nameOrArn : topology.local.topicArn(nameOrArn);
+  const action = new SnsAction(Topic.fromTopicArn(stack, "SpanMQAlarmTopic", topicArn));
+  for (const scope of stack.node.children) {
+    visitResources(scope, CfnQueue, (queue) => watchSystemQueue(queue, topology));
+    visitResources(scope, CfnFunction, watchFunction);
+    visitConstructs(scope, (alarm) => {
+      if (!(alarm instanceof Alarm)) return;
+      alarm.addAlarmAction(action);
+      alarm.addOkAction(action);
+    });
+  }
+}
+
+function watchSystemQueue(queue: CfnQueue, { local, config }: Topology): void {
+  const name = queue.queueName ?? "";
+  const metric = (metricName: string) =>
+    new Metric({
+      namespace: "AWS/SQS",
+      metricName,
+      dimensionsMap: { QueueName: name },
+      statistic: Stats.MAXIMUM,
+      period,
+    });
+  if ([local.deadLettersQueue, local.deadLettersFifoQueue].includes(name))
+    addAlarm(queue, metric("ApproximateNumberOfMessagesVisible"), `${name} holds dead letters.`);
+  const inputs = [
+    local.controlQueue,
+    local.ingressQueue,
+    local.ingressFifoQueue,
+    local.feedQueue(),
+    local.feedQueue(true),
+  ];
+  const threshold = config.deployment?.alarmAfterSeconds;
+  if (threshold && inputs.includes(name)) {
+    const description = `A message has waited in ${name} for ${threshold} s.`;
+    addAlarm(queue, metric("ApproximateAgeOfOldestMessage"), description, { threshold });
+  }
+}
+
+function watchFunction(handler: CfnFunction): void {
+  if (!isRuntimeFunction(handler)) return;
+  for (const metricName of ["Errors", "Throttles"]) {
+    const metric = new Metric({
+      namespace: "AWS/Lambda",
+      metricName,
+      dimensionsMap: { FunctionName: handler.ref },
+      statistic: Stats.SUM,
+      period,
+    });
+    // SQS redelivers after a single failure, so only a lasting one needs an operator.
+    const description = `${handler.ref} had ${metricName.toLowerCase()} three minutes in a row.`;
+    addAlarm(handler, metric, description, { evaluationPeriods: 3 });
+  }
+}
+
+function addAlarm(
+  resource: CfnResource,
+  metric: Metric,
+  alarmDescription: string,
+  { threshold = 1, evaluationPeriods = 1 } = {},
+): void {
+  new Alarm(resource, metric.metricName, {
+    metric,
+    threshold,
+    evaluationPeriods,
+    alarmDescription,
+    treatMissingData: TreatMissingData.NOT_BREACHING,
+  });
+}

@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { checkStackLimits } from "../../../core/config/deployment/stack-limits.ts";
+import { aHub, aMesh, listNames } from "../../support/large-networks.ts";
+import { aNetwork, parseValidNetwork } from "./parse.ts";
+
+function withQueues(count: number, deployment = {}) {
+  return aNetwork({ queues: listNames(count), deployment }, { links: ["us <-> eu"] });
+}
+
+test.for<[string, object]>([
+  ["200 queues", withQueues(200)],
+  ["130 queues with alarms", withQueues(130, { alarmTopic: "ops" })],
+  ["a hub with 25 peers", aHub(25)],
+  ["a mesh of 20", aMesh(20)],
+])("accepts %s", ([, input]) => {
+  expect(checkStackLimits(parseValidNetwork(input))).toEqual([]);
+});
+
+test.for<[string, object, RegExp]>([
+  ["229 queues", withQueues(229), /resources, but the limit is 500.*autoCreateDestinations/],
+  ["150 queues with alarms", withQueues(150, { alarmTopic: "ops" }), /the limit is 500/],
+  ["a hub with 26 peers", aHub(26), /26 linked brokers.*several hubs/],
+  ["a mesh of 25", aMesh(25), /bytes of configuration.*instead of a full mesh/],
+  [
+    "101 connectors",
+    aNetwork({ networkConnectors: listNames(101).map((name) => ({ name, to: "eu" })) }),
+    /101 link queues/,
+  ],
+])("rejects %s and names the remedy", ([, input, message]) => {
+  expect(checkStackLimits(parseValidNetwork(input))[0]).toMatch(message);
+});

@@ -1,0 +1,41 @@
+import type { NetworkInput } from "../../../core/config/define-network.ts";
+import { euAccount, usAccount } from "./networks.ts";
+
+export const usKey = `arn:aws:kms:us-east-1:${usAccount}:key/11111111-1111-1111-1111-111111111111`;
+export const euKey = `arn:aws:kms:eu-west-1:${euAccount}:key/22222222-2222-2222-2222-222222222222`;
+
+/** Two accounts with every deployment setting, FIFO, adopted destinations and a bridge. */
+export const production: NetworkInput = {
+  network: "shop",
+  deployment: {
+    permissionsBoundary: "boundary",
+    tags: { team: "orders" },
+    logLevel: "warn",
+    logRetentionDays: 90,
+    memorySize: 1024,
+    maxConcurrency: 4,
+    alarmTopic: "on-call",
+    dashboard: true,
+  },
+  brokers: {
+    us: {
+      region: "us-east-1",
+      account: usAccount,
+      deployment: { encryptionKey: usKey },
+      queues: ["orders", "orders.fifo", "late"],
+      topics: ["prices", "prices.fifo", "late"],
+      consumers: [{ destination: "topic://prices", clientID: "a", subscriptionName: "b" }],
+      adoptedDestinations: ["queue://late", "topic://late"],
+    },
+    eu: { region: "eu-west-1", account: euAccount, deployment: { encryptionKey: euKey } },
+  },
+  links: ["us <-> eu"],
+  jmsBridges: [
+    {
+      name: "archive",
+      source: { broker: "us", destination: "topic://prices" },
+      target: { broker: "eu", destination: "queue://archive" },
+      qualityOfServiceMode: "DUPLICATES_OK",
+    },
+  ],
+};
