@@ -20,7 +20,7 @@ const projects: Readonly<Record<string, Project>> = {
     slow: [
       "advisories",
       "cross-region",
-      "failover/network",
+      "{failover,request}/network",
       "consumer/{durable,topic-selectors,unregister}",
     ],
   },

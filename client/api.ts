@@ -2,6 +2,7 @@
 import type { Handler } from "./consumer/consumer.ts";
 import type { ReceivedMessage } from "./consumer/message.ts";
 import type { SendOptions } from "./producer/message.ts";
+import type { ReceivedRequest, RequestOptions, TemporaryDestination } from "./request/api.ts";
 import type {
   BrowseOptions,
   ConsumeOptions,
@@ -15,6 +16,28 @@ export interface Connection extends AsyncDisposable {
   send(queue: string, body: string | Uint8Array, options?: SendOptions): Promise<string>;
   /** Publishes to a topic's local and remote subscribers. Returns the message id. */
   publish(topic: string, body: string | Uint8Array, options?: SendOptions): Promise<string>;
+  /**
+   * Sends a request to a queue or a `topic://` name, and returns the first reply.
+   *
+   * @throws SpanMqError `TIMEOUT` if no reply arrives in time. The request may still be processed.
+   * @example
+   * const { text } = await connection.request("queue://quotes", "ACME", { timeout: 5_000 });
+   */
+  request(
+    destination: string,
+    body: string | Uint8Array,
+    options?: RequestOptions,
+  ): Promise<ReceivedMessage>;
+  /** Sends to a received message's `replyTo`, with its correlation id. Returns the message id. */
+  reply(
+    request: ReceivedRequest,
+    body: string | Uint8Array,
+    options?: SendOptions,
+  ): Promise<string>;
+  /** Creates a queue that only this connection can consume, and that ends with it. */
+  createTemporaryQueue(): Promise<TemporaryDestination>;
+  /** Creates a topic that only this connection can subscribe to, and that ends with it. */
+  createTemporaryTopic(): Promise<TemporaryDestination>;
   /** Consumes a queue, a pattern (`queue://orders.>`) or several queues (`queue://a,b`). */
   consume(queue: string, handler: Handler, options?: ConsumeOptions): Promise<Consumer>;
   /**

@@ -1,24 +1,62 @@
+import type { Destination } from "../core/destination/destination.ts";
 import { parseDestinationOptions } from "../core/destination/destination.ts";
-import type { Connection } from "./api.ts";
+import { isTemporary } from "../core/destination/temporary.ts";
+import type { Connection, Consumer } from "./api.ts";
 import { browseQueue } from "./consumer/browse.ts";
+import type { Handler } from "./consumer/consumer.ts";
 import { removeDurable, resolveDurableTopic, toDurableKey } from "./consumer/durable.ts";
 import { readBlockers, waitUntilReady } from "./consumer/ready.ts";
 import { ConsumerRegistry } from "./consumer/registry.ts";
 import { sendUnlessAborted } from "./producer/abort.ts";
-import { parseDestinationOrThrow, type SendOptions } from "./producer/message.ts";
+import {
+  parseDestinationOrTemporary,
+  parseDestinationOrThrow,
+  type SendOptions,
+} from "./producer/message.ts";
 import { createProducer } from "./producer/producer.ts";
+import { Inbox } from "./request/inbox.ts";
+import { sendReply } from "./request/reply.ts";
+import { Requester } from "./request/requester.ts";
+import { TemporaryDestinations } from "./request/temporary-destinations.ts";
 import { createClose } from "./shared/closing.ts";
 import type { ConnectionContext } from "./shared/context.ts";
-import { SpanMqError } from "./shared/errors.ts";
+import { closedError } from "./shared/errors.ts";
+import type { ConsumeOptions, SubscribeOptions } from "./shared/options.ts";
 import { createDestinationChecker } from "./shared/suspicious-destinations.ts";
 import { TaskSet } from "./shared/tasks.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
 
+/** A connection, with the parts of it that failover uses directly. */
+interface ConnectionParts {
+  readonly connection: Connection;
+  readonly inbox: Inbox;
+  readonly temporaries: TemporaryDestinations;
+}
+
 /** Creates a connection, which closes itself when `signal` aborts. */
 export function createConnection(context: ConnectionContext, signal?: AbortSignal): Connection {
+  return createConnectionParts(context, signal).connection;
+}
+
+export function createConnectionParts(
+  context: ConnectionContext,
+  signal?: AbortSignal,
+): ConnectionParts {
   const closing = new AbortController();
   const producer = createProducer(context);
   const consumers = new ConsumerRegistry(context, closing.signal);
+  const inbox = new Inbox(context, () => consumers.announceInbox());
+  const temporaries = new TemporaryDestinations(context, inbox);
+  const requester = new Requester(
+    {
+      consume: (queue, handler) => connection.consume(queue, handler),
+      async send(method, destination, body, options, getReplyTo) {
+        const replyTo = await getReplyTo({ context, inbox });
+        return trackCall(() => producer[method](destination, body, { ...options, replyTo }));
+      },
+    },
+    context.onProblem,
+  );
   const pendingCalls = new TaskSet();
   const checkOptions = createOptionChecker(context.onProblem);
   const checkDestination = createDestinationChecker(context.onProblem);
@@ -26,12 +64,15 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
 
   async function shutDown(): Promise<void> {
     closing.abort(closedError());
-    if (!consumers.isEmpty) await consumers.stopAll();
+    if (!consumers.isEmpty || temporaries.names.length > 0)
+      await Promise.all([consumers.stopAll(), temporaries.deleteAll()]);
     haveHandlersFinished = true;
+    requester.close();
+    const inboxClosed = inbox.close();
     try {
       await consumers.unregisterAll();
     } finally {
-      await pendingCalls.drain();
+      await Promise.all([pendingCalls.drain(), inboxClosed]);
     }
   }
 
@@ -51,8 +92,18 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
     return sendUnlessAborted(() => trackCall(send), options?.signal, context.onProblem);
   }
 
+  async function addConsumer(
+    destination: Destination,
+    handler: Handler,
+    options: ConsumeOptions & SubscribeOptions,
+  ): Promise<Consumer> {
+    return isTemporary(destination)
+      ? temporaries.addConsumer(destination, handler, options)
+      : consumers.add(destination, handler, options);
+  }
+
   const close = createClose(shutDown, signal, context.onProblem);
-  return {
+  const connection: Connection = {
     id: context.id,
     async send(queue, body, options) {
       checkDestination(queue);
@@ -62,6 +113,14 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
       checkDestination(topic);
       return trackSend(() => producer.publish(topic, body, options ?? {}), options);
     },
+    async request(destination, body, options) {
+      checkDestination(destination);
+      checkOptions("request", options);
+      return requester.request(destination, body, options ?? {});
+    },
+    reply: (request, body, options) => sendReply(connection, request, body, options ?? {}),
+    createTemporaryQueue: () => temporaries.create("temp-queue"),
+    createTemporaryTopic: () => temporaries.create("temp-topic"),
     async browse(queue, options) {
       checkDestination(queue);
       checkOptions("browse", options);
@@ -73,16 +132,16 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
       checkOpen();
       checkDestination(queue);
       checkOptions("consumer", options);
-      const destination = parseDestinationOrThrow(queue, "queue");
+      const destination = parseDestinationOrTemporary(queue, "queue");
       const exclusive =
         options?.exclusive ?? parseDestinationOptions(queue)["consumer.exclusive"] === "true";
-      return consumers.add(destination, handler, { ...options, exclusive });
+      return addConsumer(destination, handler, { ...options, exclusive });
     },
     async subscribe(topic, handler, options) {
       checkOpen();
       checkDestination(topic);
       checkOptions("consumer", options);
-      return consumers.add(parseDestinationOrThrow(topic, "topic"), handler, options ?? {});
+      return addConsumer(parseDestinationOrTemporary(topic, "topic"), handler, options ?? {});
     },
     async subscribeDurable(topic, subscriptionName, handler, options) {
       checkOpen();
@@ -109,8 +168,5 @@ export function createConnection(context: ConnectionContext, signal?: AbortSigna
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-export function closedError(): SpanMqError {
-  return new SpanMqError("this connection is closed: connect again", { code: "CONNECTION_CLOSED" });
+  return { connection, inbox, temporaries };
 }

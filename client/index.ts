@@ -19,6 +19,7 @@ export { type OnceInLambdaOptions, onceInLambda } from "./once/lambda.ts";
 export { type Identified, type Once, type OnceOptions, type OnceStore, once } from "./once/once.ts";
 export { type DynamoStoreOptions, dynamoStore, memoryStore } from "./once/stores.ts";
 export type { PropertyInput, SendOptions } from "./producer/message.ts";
+export type { ReceivedRequest, RequestOptions, TemporaryDestination } from "./request/api.ts";
 export { SpanMqError, type SpanMqErrorCode } from "./shared/errors.ts";
 export type {
   AwsOptions,

@@ -39,7 +39,7 @@ interface Source {
   readonly destination?: Destination;
 }
 
-const defaultConcurrency = 10;
+export const defaultConcurrency = 10;
 
 /** Starts polling each SQS queue that a consumer reads. */
 export function startConsumer(
@@ -135,7 +135,7 @@ export function listSources({ id, addresses }: ConnectionContext, spec: Consumer
 }
 
 /** Returns the decoded message, or reports that the record is unreadable. */
-function decodeRecord(
+export function decodeRecord(
   context: ConnectionContext,
   { name, destination }: Source,
   record: TransportRecord,

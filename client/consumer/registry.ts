@@ -35,6 +35,7 @@ export class ConsumerRegistry {
   readonly #renewalTimer = setInterval(() => void this.#renewLease(), leaseRenewalMs).unref();
   #announcementCount = 0;
   #createdCount = 0;
+  #hasInbox = false;
   #isClosed = false;
 
   /** @param closing Aborts when the connection starts to close. */
@@ -96,6 +97,12 @@ export class ConsumerRegistry {
     return spec;
   }
 
+  /** Asks for an inbox, in this and every later announcement. Returns the sequence number. */
+  announceInbox(): Promise<number> {
+    this.#hasInbox = true;
+    return this.#announce();
+  }
+
   /** Stops polling and waits for the running handlers. Lease renewal continues meanwhile. */
   async stopAll(): Promise<void> {
     await Promise.all([...this.#registrations.values()].map(({ running }) => running?.stop()));
@@ -106,7 +113,7 @@ export class ConsumerRegistry {
     clearInterval(this.#renewalTimer);
     this.#isClosed = true;
     try {
-      if (!this.isEmpty) await this.#announce();
+      if (!this.isEmpty || this.#hasInbox) await this.#announce();
     } finally {
       this.#registrations.clear();
       await this.#announcements.drain();
@@ -148,6 +155,7 @@ export class ConsumerRegistry {
       closed: this.#isClosed,
       // Tells the broker that this client can read a base64 `SpanMQ` attribute, not only JSON.
       readsBase64: true,
+      ...(this.#hasInbox && { inbox: true }),
     } as const;
     try {
       await this.#announcements.run(() =>
@@ -163,7 +171,7 @@ export class ConsumerRegistry {
   }
 
   async #renewLease(): Promise<void> {
-    if (this.isEmpty) return;
+    if (this.isEmpty && !this.#hasInbox) return;
     try {
       await Promise.all([this.#announce(), this.#stopDisplacedSubscribers()]);
     } catch (cause) {

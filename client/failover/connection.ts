@@ -1,10 +1,15 @@
-import { closedError } from "../connection.ts";
 import { toDurableKey } from "../consumer/durable.ts";
 import { sendUnlessAborted } from "../producer/abort.ts";
-import { parseDestinationOrThrow, type SendOptions } from "../producer/message.ts";
+import {
+  parseDestinationOrTemporary,
+  parseDestinationOrThrow,
+  type SendOptions,
+} from "../producer/message.ts";
+import { sendReply } from "../request/reply.ts";
+import { Requester } from "../request/requester.ts";
 import { createClose } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { closedError, SpanMqError } from "../shared/errors.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { createOptionChecker } from "../shared/unknown-options.ts";
 import type { BrokerMove, FailoverConnection, FailoverOptions } from "./api.ts";
@@ -12,6 +17,7 @@ import { FailoverError } from "./errors.ts";
 import { FailoverProducer } from "./producer.ts";
 import { FailoverRegistry } from "./registry.ts";
 import type { BrokerSelection } from "./selection.ts";
+import { deleteTemporaries, describeStrandedTemporaries } from "./temporary.ts";
 
 interface FailoverContext extends Pick<ConnectionContext, "id" | "onProblem"> {
   readonly selection: BrokerSelection;
@@ -28,20 +34,30 @@ export function createFailoverConnection(
 ): FailoverConnection {
   const producer = new FailoverProducer(selection, resendInDoubt, onProblem);
   const consumers = new FailoverRegistry(selection, onProblem);
+  const requester = new Requester(
+    {
+      consume: (queue, handler) => failoverConnection.consume(queue, handler),
+      // Shutdown need not wait for an inbox. Each session waits for the sends that it has started.
+      send: (...request) => producer.send(...request),
+    },
+    onProblem,
+  );
   const pendingCalls = new TaskSet();
   const checkOptions = createOptionChecker(onProblem);
   let haveHandlersFinished = false;
 
   /** Failover continues until the last handler and send have finished. */
   async function shutDown(): Promise<void> {
-    await consumers.stopAll();
+    await Promise.all([consumers.stopAll(), deleteTemporaries(selection)]);
     haveHandlersFinished = true;
+    requester.close();
     await pendingCalls.drain();
     await disconnect();
   }
 
   function handleMove(move: BrokerMove): void {
     void notifyMove(move);
+    for (const report of describeStrandedTemporaries(selection, move)) onProblem(report);
     consumers.followActiveBroker();
   }
 
@@ -73,18 +89,27 @@ export function createFailoverConnection(
     stopped,
   );
   const close = createClose(shutDown, signal, onProblem);
-  return {
+  const failoverConnection: FailoverConnection = {
     id,
     get broker() {
       return selection.active.broker;
     },
     send: (queue, body, options) => trackSend("send", queue, body, options ?? {}),
     publish: (topic, body, options) => trackSend("publish", topic, body, options ?? {}),
+    async request(destination, body, options) {
+      checkOptions("request", options);
+      return requester.request(destination, body, options ?? {});
+    },
+    reply: (request, body, options) => sendReply(failoverConnection, request, body, options ?? {}),
+    createTemporaryQueue: () =>
+      selection.call(({ connection }) => connection.createTemporaryQueue()),
+    createTemporaryTopic: () =>
+      selection.call(({ connection }) => connection.createTemporaryTopic()),
     browse: (queue, options) =>
       trackCall(() => selection.call(({ connection }) => connection.browse(queue, options))),
     async consume(queue, handler, options) {
       return consumers.add({
-        destination: parseDestinationOrThrow(queue, "queue"),
+        destination: parseDestinationOrTemporary(queue, "queue"),
         handler,
         options: options ?? {},
         open: (connection, ...rest) => connection.consume(queue, ...rest),
@@ -92,7 +117,7 @@ export function createFailoverConnection(
     },
     async subscribe(topic, handler, options) {
       return consumers.add({
-        destination: parseDestinationOrThrow(topic, "topic"),
+        destination: parseDestinationOrTemporary(topic, "topic"),
         handler,
         options: options ?? {},
         open: (connection, ...rest) => connection.subscribe(topic, ...rest),
@@ -119,6 +144,7 @@ export function createFailoverConnection(
     close,
     [Symbol.asyncDispose]: close,
   };
+  return failoverConnection;
 }
 
 /** Starts with the active broker, so that a subscription in use there loses none of its copies. */

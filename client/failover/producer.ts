@@ -3,9 +3,10 @@ import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import {
   isFifoDestination,
-  parseDestinationOrThrow,
+  parseDestinationOrTemporary,
   type SendOptions,
 } from "../producer/message.ts";
+import type { ReplyToProvider } from "../request/requester.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { FailoverError, isOutage } from "./errors.ts";
 import { orderAtRiskError } from "./left-behind.ts";
@@ -36,14 +37,15 @@ export class FailoverProducer {
     name: string,
     body: string | Uint8Array,
     options: SendOptions,
+    getReplyTo?: ReplyToProvider,
   ): Promise<string> {
-    const destination = parseDestinationOrThrow(name, method === "send" ? "queue" : "topic");
+    const destination = parseDestinationOrTemporary(name, method === "send" ? "queue" : "topic");
     // The caller may reuse its buffer and properties while the message waits for a broker.
     const bodyCopy = types.isUint8Array(body) ? new Uint8Array(body) : body;
     const optionsCopy = { ...options, properties: { ...options.properties } };
     const deliver = () =>
-      this.#deliver(destination, ({ connection }) =>
-        connection[method](name, bodyCopy, optionsCopy),
+      this.#deliver(destination, getReplyTo, ({ connection }, replyTo) =>
+        connection[method](name, bodyCopy, { ...optionsCopy, ...(replyTo && { replyTo }) }),
       );
     if (!isFifoDestination(destination)) return deliver();
     return this.#fifoSends.run(
@@ -55,13 +57,15 @@ export class FailoverProducer {
   /** Every outage leaves a send in doubt, because the SDK reports only its last attempt. */
   async #deliver(
     destination: Destination,
-    send: (session: BrokerSession) => Promise<string>,
+    getReplyTo: ReplyToProvider | undefined,
+    send: (session: BrokerSession, replyTo?: string) => Promise<string>,
   ): Promise<string> {
     const key = toDestinationKey(destination);
     const brokersInDoubt: string[] = [];
     const attempt = async (session: BrokerSession): Promise<string> => {
+      const replyTo = getReplyTo && (await getReplyTo(session));
       try {
-        const messageId = await send(session);
+        const messageId = await send(session, replyTo);
         this.#trackOrder(destination, session.broker);
         return messageId;
       } catch (error) {

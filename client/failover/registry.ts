@@ -1,11 +1,13 @@
+import { isTemporary } from "../../core/destination/temporary.ts";
 import type { Consumer } from "../api.ts";
-import { closedError } from "../connection.ts";
 import { waitUntilReady } from "../consumer/ready.ts";
 import { createClose } from "../shared/closing.ts";
+import { closedError } from "../shared/errors.ts";
 import type { ReadyOptions } from "../shared/options.ts";
 import { checkConsumerArguments } from "../shared/validation.ts";
 import { type ConsumerRequest, FailoverConsumer } from "./consumer.ts";
 import type { BrokerSelection } from "./selection.ts";
+import { findOwningSession } from "./temporary.ts";
 
 /** The consumers of a failover connection. */
 export class FailoverRegistry {
@@ -24,6 +26,10 @@ export class FailoverRegistry {
     const options = { ...request.options };
     checkConsumerArguments(request.handler, options);
     options.signal?.throwIfAborted();
+    if (isTemporary(request.destination)) {
+      const { connection } = findOwningSession(this.#selection, request.destination);
+      return request.open(connection, request.handler, options);
+    }
     const consumer = new FailoverConsumer(
       this.#selection,
       { ...request, options },

@@ -1,8 +1,10 @@
 import type { EventSender, OutgoingEvent } from "../../core/ports/control.ts";
 import type { ConnectionState } from "../../core/presence/presence.ts";
 import type { Connection } from "../api.ts";
-import { createConnection } from "../connection.ts";
+import { createConnectionParts } from "../connection.ts";
 import { readBlockers } from "../consumer/ready.ts";
+import type { Inbox } from "../request/inbox.ts";
+import type { TemporaryDestinations } from "../request/temporary-destinations.ts";
 import { type ConnectionContext, createConnectionId } from "../shared/context.ts";
 import { waitUntil } from "../shared/waiting.ts";
 
@@ -11,6 +13,8 @@ export class BrokerSession {
   readonly broker: string;
   readonly context: ConnectionContext;
   readonly connection: Connection;
+  readonly inbox: Inbox;
+  readonly temporaries: TemporaryDestinations;
   readonly #healthCheckId = createConnectionId();
   #healthCheckCount = 0;
   #lastAnnouncement: { readonly state: ConnectionState; hasFailed: boolean } | undefined;
@@ -18,10 +22,13 @@ export class BrokerSession {
   constructor(broker: string, context: ConnectionContext) {
     this.broker = broker;
     this.context = context;
-    this.connection = createConnection({
+    const parts = createConnectionParts({
       ...context,
       events: { send: (events) => this.#sendEvents(events) },
     });
+    this.connection = parts.connection;
+    this.inbox = parts.inbox;
+    this.temporaries = parts.temporaries;
   }
 
   /**

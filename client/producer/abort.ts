@@ -8,11 +8,11 @@ const waitersBySignal = new WeakMap<AbortSignal, Set<() => void>>();
  * Applies the `signal` option of `send` and `publish`. An aborted signal prevents the send. A
  * later abort ends only the wait, because the request may also carry other callers' messages.
  */
-export async function sendUnlessAborted(
-  send: () => Promise<string>,
+export async function sendUnlessAborted<T>(
+  send: () => Promise<T>,
   signal: AbortSignal | undefined,
   onProblem: (problem: Error) => void,
-): Promise<string> {
+): Promise<T> {
   if (!signal) return send();
   if (typeof signal.addEventListener !== "function") {
     const text = "the signal option was ignored: pass an AbortSignal, such as controller.signal";

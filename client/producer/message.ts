@@ -5,10 +5,12 @@ import {
   describeDestinationFault,
   normalizeScheme,
   parseDestination,
+  toDestination,
   toDestinationKey,
 } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { isPattern } from "../../core/destination/filter.ts";
+import { getTemporaryOwner, isTemporary } from "../../core/destination/temporary.ts";
 import type { ProducerMessage } from "../../core/message/encode/encode.ts";
 import type { Body, PropertyValue } from "../../core/message/message.ts";
 import { compactProperty, encodeProperty } from "../../core/message/wire/properties.ts";
@@ -82,7 +84,19 @@ export function toProducerMessage(
   };
 }
 
+/** Parses a destination that must not be temporary. */
 export function parseDestinationOrThrow(text: string, kind: "queue" | "topic"): Destination {
+  const destination = parseDestinationOrTemporary(text, kind);
+  if (!isTemporary(destination)) return destination;
+  throw invalidDestination(`${text} is temporary: it cannot be browsed or subscribed to durably`);
+}
+
+/** Returns the method that sends to a destination. A name without a scheme is a queue. */
+export function chooseSendMethod(text: string): "send" | "publish" {
+  return toDestination(normalizeScheme(String(text))).kind.endsWith("topic") ? "publish" : "send";
+}
+
+export function parseDestinationOrTemporary(text: string, kind: "queue" | "topic"): Destination {
   if (typeof text !== "string")
     throw invalidDestination(
       `the destination must be a string such as ${kind}://orders, not ${describeType(text)}`,
@@ -91,7 +105,11 @@ export function parseDestinationOrThrow(text: string, kind: "queue" | "topic"): 
   if ("fault" in destination) throw invalidDestination(describeDestinationFault(destination));
   if (splitComposite(destination).length === 0)
     throw invalidDestination(describeDestinationFault({ fault: "empty-destination", text }));
-  if (destination.kind !== kind) {
+  if (isTemporary(destination) && !getTemporaryOwner(destination))
+    throw invalidDestination(
+      `${text} is not a name from createTemporaryQueue() or createTemporaryTopic()`,
+    );
+  if (!destination.kind.endsWith(kind)) {
     const methods = kind === "queue" ? "publish or subscribe" : "send or consume";
     throw invalidDestination(`${text} is not a ${kind}: use ${methods}`);
   }
@@ -103,7 +121,7 @@ export function isFifoDestination(destination: Destination): boolean {
   return splitComposite(destination).every(isFifo);
 }
 
-function checkSendDestination(destination: Destination): void {
+export function checkSendDestination(destination: Destination): void {
   const parts = splitComposite(destination);
   const key = toDestinationKey(destination);
   if (parts.some(isPattern))

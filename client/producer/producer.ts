@@ -8,6 +8,7 @@ import { viewRows } from "../../core/broker/state/rows.ts";
 import { isComposite, splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
+import { isTemporary } from "../../core/destination/temporary.ts";
 import {
   encodeProducer,
   encodePublish,
@@ -21,7 +22,7 @@ import { SpanMqError } from "../shared/errors.ts";
 import { waitUntil } from "../shared/waiting.ts";
 import {
   isFifoDestination,
-  parseDestinationOrThrow,
+  parseDestinationOrTemporary,
   type SendOptions,
   toProducerMessage,
 } from "./message.ts";
@@ -62,7 +63,7 @@ export function createProducer(context: ConnectionContext): Producer {
     options: SendOptions = {},
   ): Promise<string> {
     return sendToIngress(
-      toProducerMessage(parseDestinationOrThrow(queue, "queue"), body, options, Date.now()),
+      toProducerMessage(parseDestinationOrTemporary(queue, "queue"), body, options, Date.now()),
     );
   }
 
@@ -71,14 +72,14 @@ export function createProducer(context: ConnectionContext): Producer {
     body: string | Uint8Array,
     options: SendOptions = {},
   ): Promise<string> {
-    const topic = parseDestinationOrThrow(name, "topic");
+    const topic = parseDestinationOrTemporary(name, "topic");
     // Encoding happens after an await, by which time the caller may have reused its buffer.
     const snapshot = body instanceof Uint8Array ? new Uint8Array(body) : body;
     const message = {
       ...toProducerMessage(topic, snapshot, options, Date.now()),
       connection: context.id,
     };
-    if (isComposite(topic)) return sendToIngress(message);
+    if (isComposite(topic) || isTemporary(topic)) return sendToIngress(message);
     const wire = encodePublish(message, await context.getTopicEncoding());
     const bytes = checkSize(message, wire);
     const entry = {

@@ -31,6 +31,7 @@ export type SpanMqErrorCode =
   | "DURABLE_LEFT_BEHIND"
   | "SUBSCRIPTION_INTERRUPTED"
   | "ORDER_AT_RISK"
+  | "UNMATCHED_REPLY"
   | "SUSPICIOUS_DESTINATION"
   | "UNKNOWN_OPTION"
   | "UNKNOWN";
@@ -80,4 +81,8 @@ export function requireOptions(functionName: string, options: unknown): void {
   throw new SpanMqError(`${functionName} needs an options object, not ${options}`, {
     code: "INVALID_ARGUMENT",
   });
+}
+
+export function closedError(): SpanMqError {
+  return new SpanMqError("this connection is closed: connect again", { code: "CONNECTION_CLOSED" });
 }

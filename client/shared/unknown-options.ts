@@ -67,6 +67,7 @@ const knownOptions = {
   }),
   broker: listKeys<FailoverBroker>({ broker: true, region: true, credentials: true, env: true }),
   message: messageOptions,
+  request: [...messageOptions, "timeout"],
   consumer: consumerOptions,
   browse: listKeys<BrowseOptions>({ selector: true, maxMessages: true, most: true }),
   ready: listKeys<ReadyOptions>({ timeout: true, signal: true }),

@@ -59,6 +59,7 @@ const controlEventSchema = z.discriminatedUnion("event", [
       consumers: z.array(consumer),
       closed: z.boolean(),
       readsBase64: z.boolean().optional(),
+      inbox: z.boolean().optional(),
     }),
   }),
   z.object({ event: z.literal("unsubscribe"), durable, madeAt: nonNegativeInt }),

@@ -1,4 +1,5 @@
 import type { DestinationKey } from "../destination/destination.ts";
+import { getInboxName } from "../destination/temporary.ts";
 import { buildClientPresence } from "./consumers.ts";
 import type {
   ClientQueue,
@@ -76,7 +77,10 @@ export function evaluateConnectionEvent(
       phase: state.closed ? "unsubscribed" : "live",
       touched: [...touched],
       unjudged: changed ? [...new Set([...touched, ...unreconciled])] : [],
-      ownQueues: mergeQueues(stored?.ownQueues ?? [], announced.flatMap(listClientQueues)),
+      ownQueues: mergeQueues(stored?.ownQueues ?? [], [
+        ...announced.flatMap(listClientQueues),
+        ...listInbox(state),
+      ]),
     },
   };
 }
@@ -101,6 +105,11 @@ export function getConnectionPhase(
   return expiredForMs >= 0 ? "ended" : "live";
 }
 
+/** True if the connection can receive messages for its temporary destinations. */
+export function hasLiveInbox(record: ConnectionRecord | undefined, now: number): boolean {
+  return record?.inbox === true && getConnectionPhase(record, now) === "live";
+}
+
 /** True if the record counts as a consumer. A durable subscription counts even while offline. */
 export function isLive({ leaseUntil, durable }: PresenceRecord, now: number): boolean {
   return durable !== undefined || leaseUntil === undefined || now < leaseUntil;
@@ -122,6 +131,7 @@ export function findOrphanedQueues(record: ConnectionRecord, now: number): Clien
   const inUse = new Set(
     isOver ? [] : buildClientPresence(record, 0).map(({ ownQueue }) => ownQueue),
   );
+  if (record.inbox && !isOver) inUse.add(getInboxName(record.connection));
   return record.ownQueues.filter(({ queue }) => !inUse.has(queue));
 }
 
@@ -140,6 +150,11 @@ function listClientQueues({ destination, ownQueue, durable }: PresenceRecord): C
   return ownQueue === undefined || durable
     ? []
     : [{ queue: ownQueue, private: destination.startsWith("queue://") }];
+}
+
+/** An inbox is deleted with its messages, like the queue of a topic subscription. */
+function listInbox({ connection, inbox }: ConnectionState): ClientQueue[] {
+  return inbox ? [{ queue: getInboxName(connection), private: false }] : [];
 }
 
 /** A known entry wins over an added one, so a queue that is being removed keeps that mark. */

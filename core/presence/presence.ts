@@ -36,6 +36,8 @@ export interface ConnectionState {
   readonly closed: boolean;
   /** Absent: an older client, which reads the `SpanMQ` attribute only as JSON. */
   readonly readsBase64?: boolean;
+  /** The connection has an inbox: one client queue for all its temporary destinations. */
+  readonly inbox?: boolean;
 }
 
 /** A stored connection. A closed one is kept for a day, so that a late event cannot revive it. */

@@ -13,7 +13,7 @@ export type Target =
   | { readonly to: "queue"; readonly destination: Destination }
   /** A queue that only one queue consumer reads. */
   | { readonly to: "private"; readonly queue: string }
-  /** The queue of a client's topic subscription. */
+  /** The queue of a client's topic subscription, or a connection's inbox. */
   | { readonly to: "own-queue"; readonly queue: string }
   | { readonly to: "topic"; readonly destination: Destination }
   | ({ readonly to: "link" } & LinkLane)
@@ -57,6 +57,7 @@ type SendReason =
   | "local-consumers"
   | "private-queue"
   | "known-subscribers"
+  | "temporary-destination"
   /** A subscriber's selector matched. */
   | "selected"
   /** The message is re-sent to its queue before it reaches an SQS retention or receive limit. */
@@ -83,6 +84,7 @@ export type ParkReason =
   | "target-refused"
   | "link-removed"
   | "link-stopped"
+  | "link-not-started"
   | "breaker-open"
   | "behind-parked";
 type DropReason =
@@ -96,6 +98,7 @@ type DropReason =
   | "crossed-in-vain"
   /** A composite destination delivers only to its targets. */
   | "forward-only"
+  | "reply-queue-gone"
   | "no-subscriber";
 type DeadLetterReason =
   | "expired"
@@ -103,7 +106,8 @@ type DeadLetterReason =
   | "undecodable"
   | "too-large"
   | "redelivery-limit"
-  | "not-creatable";
+  | "not-creatable"
+  | "reply-queue-gone";
 type RetryReason = "unknown-destination" | "not-ready" | "group-unavailable";
 
 /** The reasons in logs and metrics. Those listed here by value arise outside routing. */

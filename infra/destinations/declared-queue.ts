@@ -115,6 +115,16 @@ export class DeclaredQueue extends Construct {
   }
 
   /**
+   * Grants permission to call the client's `request` on this queue: to send, and to receive replies
+   * from the broker's client queues.
+   *
+   * @param grantee The requester's function or role.
+   */
+  grantRequest(grantee: IGrantable): Grant {
+    return this.grantSend(grantee).combine(grantClientConsume(grantee, this.#props.local));
+  }
+
+  /**
    * Grants permission to connect with the SpanMQ client and to consume from this queue and the
    * broker's client queues, which each serve one consumer or subscription. The client may also
    * send expired messages to the broker's ingress queue, so that the broker dead-letters them.

@@ -11,7 +11,7 @@ export type Deviation = { readonly dest: string; readonly what: string } & (
       /** True if SpanMQ's count is below every recorded count. */
       readonly fewer: boolean;
     }
-  | { readonly about: "order" | "durable" | "groups" }
+  | { readonly about: "order" | "durable" | "replies" | "groups" }
   /** A field of the last message that a consumer received. */
   | { readonly about: "message"; readonly field: string; readonly fewer: boolean }
   /** The total of all queue messages, received or still queued. */
@@ -31,6 +31,7 @@ export function findDeviations(scenario: Scenario, replay: Replay): readonly Dev
   return [
     ...compareReceivedCounts(scenario, replay),
     ...compareQueueTotal(scenario, replay),
+    ...compareReplies(scenario, replay),
     ...compareOrder(scenario, replay),
     ...compareGroups(scenario, replay),
     ...compareLastMessages(scenario, replay),
@@ -46,6 +47,14 @@ function compareGroups({ expected }: Scenario, { splitGroups }: Replay): Deviati
   if (recorded === undefined || matchesCount(recorded, splitGroups)) return [];
   const what = `${splitGroups} groups reached several consumers, not ${JSON.stringify(recorded)}`;
   return [{ about: "groups", dest: "", what }];
+}
+
+function compareReplies({ expected }: Scenario, replay: Replay): Deviation[] {
+  return Object.entries(expected.requests ?? {}).flatMap(([id, { replies }]): Deviation[] => {
+    const actual = replay.replies.get(id) ?? 0;
+    const what = `${id}: ${actual} replies, recorded ${JSON.stringify(replies)}`;
+    return matchesCount(replies, actual) ? [] : [{ about: "replies", dest: "", what }];
+  });
 }
 
 function compareReceivedCounts(

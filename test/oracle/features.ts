@@ -13,10 +13,6 @@ const missingFeatures: Readonly<Record<string, (scenario: Scenario) => boolean>>
         !supportedPolicyKeys.includes(key) &&
         getUnsupportedKeyReason(policyConcept, key) !== "meaningless-on-aws",
     ),
-  "temporary destinations": (scenario) =>
-    hasStep("request")(scenario) ||
-    listConsumers(scenario).some(({ respond }) => respond) ||
-    setsAttribute("bridgeTempDestinations", false)(scenario),
   "advisory messages": mentions("ActiveMQ.Advisory.", ({ setup, action }) => [setup, action]),
   "removed destinations": hasStep("removeDestination"),
 };
@@ -60,15 +56,6 @@ function listPolicyKeys({ topology }: Scenario): readonly string[] {
 
 function hasStep(...steps: readonly string[]) {
   return ({ action }: Scenario): boolean => action.some((step) => steps.includes(step.do));
-}
-
-/** Matches scenarios in which a connector sets the attribute (to `value`, if given). */
-function setsAttribute(attribute: string, value?: unknown) {
-  return ({ topology }: Scenario): boolean =>
-    topology.connectors.some(
-      ({ attributes: { [attribute]: actual } }) =>
-        actual !== undefined && (value === undefined || actual === value),
-    );
 }
 
 function mentions(

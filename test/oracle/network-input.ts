@@ -105,6 +105,10 @@ function toConnectorInput(connector: RecordedConnector) {
     // Without this key, SpanMQ follows the demand of virtual topics.
     useVirtualDestSubs: false,
     ...Object.fromEntries(attributes),
+    // Omitting the key gives ActiveMQ's true. SpanMQ's true also overrides the include list.
+    ...(connector.attributes.bridgeTempDestinations === true && {
+      bridgeTempDestinations: undefined,
+    }),
     name: toConnectorName(connector),
     to: toBrokerId(connector.to),
     // ActiveMQ's conduit subscriptions have no selector.

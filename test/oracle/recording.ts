@@ -41,6 +41,12 @@ export interface Produce {
   }[];
 }
 
+export interface RequestStep extends Pick<Produce, "id" | "broker" | "dest" | "count"> {
+  readonly do: "request";
+  /** `tempQueue` (the default), `tempTopic` or a destination. */
+  readonly replyKind?: string;
+}
+
 export interface RecordedHeaders {
   readonly JMSType?: string;
   readonly JMSPriority?: number;
@@ -69,7 +75,7 @@ export type Step = { readonly noSettle?: boolean } & (
       readonly clientId: string;
       readonly durableName: string;
     }
-  | { readonly do: "request" }
+  | RequestStep
 );
 
 export interface RecordedSubscription {
@@ -156,6 +162,8 @@ export interface Scenario {
     readonly inOrderPerProducer?: Readonly<Record<string, Varying<boolean>>>;
     /** The last message received by each consumer that has `capture` set. */
     readonly lastMessage?: Readonly<Record<string, RecordedMessage>>;
+    /** By request step. */
+    readonly requests?: Readonly<Record<string, { readonly replies: Count }>>;
     readonly snapshots?: Readonly<
       Record<string, { readonly brokers: Readonly<Record<string, RecordedState | "stopped">> }>
     >;

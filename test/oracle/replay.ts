@@ -7,6 +7,7 @@ import {
   type SimulatedNetwork,
   simulate,
 } from "../support/simulator/network.ts";
+import { echoRequests } from "../support/simulator/replies.ts";
 import { toBrokerId, toConnectorName, toNetworkInput } from "./network-input.ts";
 import { listNetworkSubscriptions, type Subscription } from "./network-subscriptions.ts";
 import type {
@@ -18,6 +19,7 @@ import type {
   Scenario,
   Step,
 } from "./recording.ts";
+import { replayRequests } from "./requests.ts";
 import { createTimeline, settleMs, settlesAfter } from "./timeline.ts";
 
 /** One broker at one moment. */
@@ -41,6 +43,8 @@ export interface Replay {
   readonly last: ReadonlyMap<string, Received>;
   /** The number of message groups whose messages reached more than one consumer. */
   readonly splitGroups: number;
+  /** The number of replies, by request step. */
+  readonly replies: ReadonlyMap<string, number>;
   readonly snapshots: ReadonlyMap<string, Snapshot>;
   readonly end: Snapshot;
   readonly problems: readonly string[];
@@ -54,6 +58,7 @@ export async function replayScenario(scenario: Scenario): Promise<Replay> {
   const toExpiration = (ttlMs: number): number =>
     net.now() + timeline.convertTtl(ttlMs, net.now() - actionStartsAt);
   const opened: OpenConsumer[] = [];
+  const replies = new Map<string, number>();
   const snapshots = new Map<string, Snapshot>();
   const brokers = scenario.topology.brokers.map(({ name }) => name);
 
@@ -78,7 +83,7 @@ export async function replayScenario(scenario: Scenario): Promise<Replay> {
       opened.push({
         spec: { ...consumer, id },
         client,
-        consumer: await client.consume(...toConsumeArguments(consumer)),
+        consumer: await client.consume(...toConsumeArguments(net, consumer)),
       });
     }
   };
@@ -102,6 +107,8 @@ export async function replayScenario(scenario: Scenario): Promise<Replay> {
           if (spec.id === step.consumer || spec.id.startsWith(`${step.consumer}#`))
             await client.close();
         return;
+      case "request":
+        return void replies.set(step.id, await replayRequests(net, step));
       case "produce":
         return produce(net, step, toExpiration);
       case "createDestination":
@@ -166,6 +173,7 @@ export async function replayScenario(scenario: Scenario): Promise<Replay> {
       ),
     ),
     splitGroups: countSplitGroups(opened),
+    replies,
     snapshots,
     end: await takeSnapshot(net, brokers, opened),
     problems: net.problems(),
@@ -185,7 +193,10 @@ function numberConsumerIds(id: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => `${id}#${n + 1}`);
 }
 
-function toConsumeArguments(consumer: RecordedConsumer): Parameters<SimulatedClient["consume"]> {
+function toConsumeArguments(
+  net: SimulatedNetwork,
+  consumer: RecordedConsumer,
+): Parameters<SimulatedClient["consume"]> {
   const {
     dest,
     prefetch,
@@ -198,7 +209,11 @@ function toConsumeArguments(consumer: RecordedConsumer): Parameters<SimulatedCli
   const { "consumer.priority": priority = "0", "consumer.prefetchSize": size = prefetch } =
     parseDestinationOptions(dest);
   const [destination = dest] = dest.split("?", 1);
-  const acking: ConsumerBehaviour = { acks: true, ...(delayMs !== undefined && { delayMs }) };
+  const acking: ConsumerBehaviour = {
+    acks: true,
+    ...(consumer.respond && echoRequests(net, toBrokerId(consumer.broker))),
+    ...(delayMs !== undefined && { delayMs }),
+  };
   // ActiveMQ pushes past the prefetch limit to a listener that never acknowledges, but not to a
   // consumer that never reads.
   const holding: ConsumerBehaviour = {

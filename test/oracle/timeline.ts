@@ -52,6 +52,7 @@ function listPeriods(step: Step): readonly Period[] {
   }
   // The replay lets a broker's clients leave before it isolates the broker.
   if (step.do === "stopBroker") periods.push({ recordedMs: 0, replayedMs: settleMs });
+  if (step.do === "request") periods.push(settling);
   if (settlesAfter(step)) periods.push(settling);
   return periods;
 }

@@ -2,6 +2,7 @@ import type { SeedRange } from "../support/histories/workers.ts";
 import { findViolations, type Violation } from "./check.ts";
 import { generateScenario } from "./generate/scenario.ts";
 import { emptyReport, type Report, type Run, summariseRun, withRun } from "./report.ts";
+import { checkRequestSeed } from "./request/run.ts";
 import { runScenario } from "./run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
 import { checkVirtualSeed } from "./virtual/run.ts";
@@ -25,11 +26,12 @@ async function runAndCheck(
 async function runSeed(seed: number): Promise<Run> {
   const { recording, census = new Map(), broken } = await runAndCheck(generateScenario(seed));
   const virtual = await checkVirtualSeed(seed);
+  const requests = await checkRequestSeed(seed);
   return summariseRun(
     seed,
     recording,
-    [...broken, ...virtual.broken],
-    new Map([...census, ...virtual.census]),
+    [...broken, ...virtual.broken, ...requests.broken],
+    new Map([...census, ...virtual.census, ...requests.census]),
   );
 }
 

@@ -6,6 +6,7 @@ import { runInWorkers } from "../support/histories/workers.ts";
 import { basicCoverageRuns, findCoverageGaps, fullCoverageRuns } from "./coverage.ts";
 import { describeScenario } from "./describe.ts";
 import { emptyReport, type Report, type Run, type ShrunkFailure, withRun } from "./report.ts";
+import { oneReplyInvariant } from "./request/run.ts";
 import { checkScenario } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
@@ -18,7 +19,8 @@ Runs random scenarios on random networks of up to eight brokers, with simulated 
 topics. Consumers join and leave, links fail and recover, and events are lost, duplicated or
 delayed. After recovery, the invariants in test/simulate/invariants compare the outcome with
 an independent model. Each seed also runs a scenario with a virtual destination, and checks that
-each target queue gets exactly one copy. Those scenarios are not minimised.
+each target queue gets exactly one copy. A third scenario checks that each reply to a request
+ends in the right place. Those scenarios are not minimised.
 
 Prints a JSON report. Exits with code 1 if an invariant is violated or coverage is incomplete:
   - From ${basicCoverageRuns} runs, every fault must occur and every feature must meet a fault.
@@ -70,7 +72,9 @@ async function simulate(): Promise<Report & { readonly seed: number }> {
 
 async function shrinkSome({ broken }: Report): Promise<readonly ShrunkFailure[]> {
   const small: ShrunkFailure[] = [];
-  const shrinkable = broken.filter(({ laws }) => laws[0]?.law !== oneCopyInvariant);
+  const shrinkable = broken.filter(
+    ({ laws }) => laws[0]?.law !== oneCopyInvariant && laws[0]?.law !== oneReplyInvariant,
+  );
   for (const { seed, laws } of shrinkable.slice(
     0,
     parseWholeNumber("shrink", values.shrink ?? "3"),

@@ -113,11 +113,11 @@ export const brokerConcept: ObjectDescription = {
   instead: {
     ...misplacedSettings,
     destinationInterceptors: "write `virtualDestinations` instead",
+    allowTempAutoCreationOnSend: "set `bridgeTempDestinations: true` on the connectors instead",
     brokerName: "the key in `brokers` is the broker's name; remove it",
     jmsBridgeConnectors: "write `jmsBridges` instead, at the top level of the file",
   },
   unsupportedKeys: {
-    "activemq-has-it": ["allowTempAutoCreationOnSend"],
     planned: ["adopted", "removed"],
     "meaningless-on-aws": [
       "brokerId",

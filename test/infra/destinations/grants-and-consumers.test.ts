@@ -111,6 +111,13 @@ describe("in a user's CDK app", () => {
     expect(may(shop, "sqs:ReceiveMessage", arn("sqs", "q-orders-new"))).toBe(false);
   });
 
+  test("a requester may send and read its inbox, but not consume the queue", () => {
+    const { shop } = anAppWith((us, fn) => us.queue("orders.new").grantRequest(fn));
+    expect(may(shop, "sqs:SendMessage", arn("sqs", "sys-ingress"))).toBe(true);
+    expect(may(shop, "sqs:ReceiveMessage", arn("sqs", "s-c1-inbox"))).toBe(true);
+    expect(may(shop, "sqs:ReceiveMessage", arn("sqs", "q-orders-new"))).toBe(false);
+  });
+
   test("a queue's consumer may receive, register itself and return expired messages", () => {
     const { shop } = anAppWith((us, fn) => us.queue("orders.new").grantConsume(fn));
     for (const action of [

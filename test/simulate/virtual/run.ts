@@ -85,7 +85,7 @@ function send(net: SimulatedNetwork, source: string, { at, bodies, colour, isDir
   else net.sendDirect(at, source, bodies, fields);
 }
 
-function changeOutage(
+export function changeOutage(
   net: SimulatedNetwork,
   { step, edge }: Extract<Step, { edge: unknown }>,
 ): void {

@@ -1,11 +1,20 @@
 import { browseBacklog } from "../../../core/broker/backlog/browse.ts";
 import { splitComposite } from "../../../core/destination/composite.ts";
-import { type Destination, toDestination } from "../../../core/destination/destination.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../../core/destination/destination.ts";
 import {
   type DurableKey,
   formatSubscriptionName,
   getDurableId,
 } from "../../../core/destination/durable-queue.ts";
+import {
+  buildTemporaryDestination,
+  getInboxName,
+  type TemporaryKind,
+} from "../../../core/destination/temporary.ts";
 import { parseTopicArn } from "../../../core/destination/topic-arn.ts";
 import { connectionId } from "../../../core/ids.ts";
 import { decodeConsumed } from "../../../core/message/decode/decode.ts";
@@ -68,6 +77,7 @@ export function createSimulatedClient(
   }[] = [];
   let consumers: readonly ConsumerSpec[] = [];
   let counter = 0;
+  let temporaryCount = 0;
   let status: "open" | "silent" | "closed" = "open";
   let reading = true;
   const queues = new Map<ConsumerSpec, readonly ReadQueue[]>();
@@ -114,7 +124,16 @@ export function createSimulatedClient(
     return broker.ports.events.send([
       {
         to: broker.slice.broker,
-        event: { event: "connection", state: { connection, counter, consumers, closed } },
+        event: {
+          event: "connection",
+          state: {
+            connection,
+            counter,
+            consumers,
+            closed,
+            ...(temporaryCount > 0 && { inbox: true }),
+          },
+        },
       },
     ]);
   };
@@ -225,6 +244,13 @@ export function createSimulatedClient(
       await announce();
       return id;
     },
+    /** Creates and consumes a temporary destination. The first needs a `run` before its use. */
+    createTemporary: async (kind: TemporaryKind = "temp-queue"): Promise<string> => {
+      temporaryCount += 1;
+      if (temporaryCount === 1) await announce();
+      const owner = { broker: broker.slice.broker, connection };
+      return toDestinationKey(buildTemporaryDestination(kind, owner, temporaryCount));
+    },
     /** Adds several consumers and announces them in one event. */
     consumeAll: async (
       specs: readonly (ConsumerOptions & Pick<ConsumerSpec, "destination">)[],
@@ -291,6 +317,10 @@ export function createSimulatedClient(
       const taken: boolean[] = [];
       for (const { consumer, arn, destination } of consumers.flatMap(listQueues))
         taken.push(await receiveOne(consumer, arn, destination));
+      if (temporaryCount > 0) {
+        const inbox = broker.where.queueOf({ to: "own-queue", queue: getInboxName(connection) });
+        taken.push(await receiveOne("inbox", inbox.arn, undefined));
+      }
       return taken.includes(true);
     },
     bodies: (consumer?: string): string[] =>

@@ -21,7 +21,7 @@ import { getPresenceId } from "../shared/snapshot.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
 import { admitConsumers, detachDurable } from "./durables.ts";
 import { deletePresence, writePresence } from "./presences.ts";
-import { assertNoQueueBeingDeleted, cleanUpClientQueues } from "./queues.ts";
+import { assertNoQueueBeingDeleted, cleanUpClientQueues, ensureInbox } from "./queues.ts";
 
 /**
  * Applies a client's report of its current consumers. Each consumer has a presence row per
@@ -47,6 +47,7 @@ export async function applyConnection(
     return removeStalePresence(stateStore, stored.value, reported);
 
   assertNoQueueBeingDeleted(stored?.value, reported);
+  await ensureInbox(ports, stored?.value, reported);
   const { admitted, refused } = await admitConsumers(ports, config, reported, now);
   const state = {
     ...reported,

@@ -1,4 +1,5 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
+import { getInboxName } from "../../../destination/temporary.ts";
 import type { DrainResult } from "../../../model/events.ts";
 import { listExpiredOwnerQueues } from "../../../ownership/consumers.ts";
 import type { Stored } from "../../../ports/state.ts";
@@ -53,6 +54,24 @@ export function assertNoQueueBeingDeleted(
   );
   const deleting = stored?.ownQueues.find(({ queue, ending }) => ending && queuesInUse.has(queue));
   if (deleting) throw new ConflictError(`client queue ${deleting.queue}`);
+}
+
+/**
+ * Creates a connection's inbox. Call this before storing the connection, because the client and
+ * dispatch take the stored record as proof that the inbox exists.
+ *
+ * Crash window: the retry, or any later report, records the inbox for cleanup.
+ */
+export async function ensureInbox(
+  { resources }: Pick<ControlPorts, "resources">,
+  stored: ConnectionRecord | undefined,
+  { connection, inbox, closed }: ConnectionState,
+): Promise<void> {
+  if (!inbox || closed) return;
+  const queue = getInboxName(connection);
+  const known = stored?.ownQueues.find((entry) => entry.queue === queue);
+  if (known?.ending) throw new ConflictError(`client queue ${queue}`);
+  if (!known) await resources.make({ make: "own-queue", queue });
 }
 
 /** Marks the queues as `ending` first, so that their consumers cannot resume during deletion. */

@@ -256,6 +256,7 @@ async function notifyControl(
 }
 
 function isDestinationDeleted(result: MessageDeliveryResult): boolean {
+  if (result.delivery.plan.reason === "temporary-destination") return false;
   return wasRejectedAs("missing", result) && result.delivery.plan.plan !== "dead-letter";
 }
 

@@ -8,7 +8,7 @@ import {
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
-import type { Hash } from "../../../message/message.ts";
+import type { Hash, Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { findExclusiveOwner } from "../../../ownership/exclusive.ts";
 import { isPlannedReceiver } from "../../../ownership/groups.ts";
@@ -39,6 +39,7 @@ import { type CapacityLookup, loadCapacity } from "./capacity.ts";
 import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
+import { planTemporaryRoutes } from "./temporary.ts";
 
 export interface PlanPorts extends BacklogPorts {
   readonly identity: BrokerIdentity;
@@ -54,6 +55,8 @@ interface PlanningContext {
   readonly openBreakers: readonly LinkId[];
   /** A view lists a destination's candidates: the local queues and links that have consumers. */
   readonly views: ReadonlyMap<DestinationKey, DestinationView>;
+  /** The plans of messages for temporary destinations, which have no view. */
+  readonly temporaryPlans: ReadonlyMap<Message, Plan>;
   readonly getPolicy: ReturnType<typeof createPolicyResolver>;
   readonly getCapacity: CapacityLookup;
   /** Finds the failed links and older messages that a FIFO message must wait for. */
@@ -94,10 +97,13 @@ export function splitByDestination(routable: RoutableMessage): RoutableMessage[]
 async function loadContext(
   ports: PlanPorts,
   messages: readonly RoutableMessage[],
-  { slice: config, breakers: openBreakers = [] }: BrokerRecord,
+  broker: BrokerRecord,
   now: number,
 ): Promise<PlanningContext> {
-  const keys = new Set(messages.map(({ message }) => toDestinationKey(message.destination)));
+  const { slice: config, breakers: openBreakers = [] } = broker;
+  const temporaryPlans = await planTemporaryRoutes(ports.stateStore, messages, broker, now);
+  const needingViews = messages.filter(({ message }) => !temporaryPlans.has(message));
+  const keys = new Set(needingViews.map(({ message }) => toDestinationKey(message.destination)));
   const views = await ports.views.read([...keys]);
   const allViews = [...views.values()];
   const standardViews = allViews.filter(({ destination }) => !isFifo(destination));
@@ -106,6 +112,7 @@ async function loadContext(
     config,
     openBreakers,
     views,
+    temporaryPlans,
     getPolicy,
     getCapacity: await loadCapacity(ports.depthEstimates, standardViews, (view) =>
       getPolicy(view.destination),
@@ -175,6 +182,9 @@ function routeMessage(context: PlanningContext, routable: RoutableMessage): Rout
   const { connectors } = config;
   const { message, cameBy, expiryReport } = routable;
   const { destination } = message;
+  const temporaryPlan = context.temporaryPlans.get(message);
+  if (temporaryPlan) return { route: "plan", plan: temporaryPlan };
+
   const inboundConnector = connectors.find(({ link }) => link === cameBy);
   const rejectionPlan = evaluateAdmission(message, {
     self: config.broker,

@@ -27,7 +27,7 @@ export function chooseFallback(
   if (destination.kind === "queue")
     return { ...delivery, plan: { plan: "rest", destination, reason: "target-refused" } };
   // A topic message is parked for this link only. Other links have their copies, and its FIFO group
-  // continues over them.
+  // continues over them. So is a message for a temporary destination, which has no local queue.
   return {
     ...delivery,
     plan: { plan: "park", link: plan.target.link, destination, reason: "target-refused" },
@@ -54,7 +54,8 @@ export function parkDelivery(
 /**
  * Chooses the plan after taking over another handler's claim: its audit record of a send that it
  * began but did not finish. The stored plan normally wins, because its target may already have the
- * message. There are two exceptions:
+ * message. There are three exceptions:
+ * - The target was the inbox of a connection that has ended. The fresh plan is used.
  * - The link is being removed. The message is parked, so that the removal waits for it.
  * - The link no longer exists. The fresh plan is used, and a fan-out omits the link.
  *
@@ -65,6 +66,7 @@ export function choosePlanAfterTakeover(
   freshPlan: Plan,
   connectors: readonly NetworkConnector[],
 ): Plan {
+  if (freshPlan.reason === "reply-queue-gone") return freshPlan;
   if (storedPlan.plan === "fan-out") {
     const isGone = (target: Subscriber): boolean =>
       target.to === "link" && !connectors.some(({ link }) => link === target.link);

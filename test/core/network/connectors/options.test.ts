@@ -350,6 +350,21 @@ const table: readonly Row[] = [
     with: [],
   },
   {
+    key: "bridgeTempDestinations",
+    value: false,
+    rule: "forwards nothing to the peer's temporary destinations",
+    scene: async (net) => {
+      const owner = net.connect("b");
+      const name = await owner.createTemporary();
+      await net.run(0);
+      net.send("a", name, ["reply"]);
+      await net.run(0);
+      return owner.bodies();
+    },
+    without: ["reply"],
+    with: [],
+  },
+  {
     key: "staticBridge",
     value: true,
     rule: "ignores the peer's consumers",

@@ -1,0 +1,22 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { ReceivedMessage } from "../consumer/message.ts";
+import type { SendOptions } from "../producer/message.ts";
+
+export interface RequestOptions extends SendOptions {
+  /** Milliseconds to wait for the reply, including the time to send. @default 30000 */
+  readonly timeout?: number;
+  /** A queue to receive the reply from. @default a new temporary queue */
+  readonly replyTo?: string;
+}
+
+/** The parts of a received message that `reply` needs. */
+export type ReceivedRequest = Pick<ReceivedMessage, "id" | "replyTo" | "correlationId"> &
+  Partial<Pick<ReceivedMessage, "properties">>;
+
+/** A queue or topic that any client can send to, but only its own connection can consume. */
+export interface TemporaryDestination extends AsyncDisposable {
+  /** The name to use as a destination or as `replyTo`, such as `temp-queue://ID:eu:9f2c:1`. */
+  readonly name: string;
+  /** Closes its consumers. Its remaining and future messages are discarded. */
+  delete(): Promise<void>;
+}

@@ -1,0 +1,76 @@
+import { connectionRows } from "../../core/broker/state/rows.ts";
+import type { ConnectionRecord } from "../../core/presence/presence.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import { sleep } from "../shared/waiting.ts";
+
+/** A check proves that the lease lasts another 90 seconds, and is trusted for 60 of them. */
+const minLeaseMs = 90_000;
+const checkValidMs = 60_000;
+const creationTimeoutMs = 60_000;
+const firstReadDelayMs = 50;
+const maxReadDelayMs = 500;
+
+/**
+ * Returns a function that resolves once the broker delivers to the connection's inbox. Heartbeats
+ * normally keep that true. A paused process, such as an idle Lambda function, misses them, and
+ * must renew its lease before it asks for a reply. Concurrent calls share one check.
+ */
+export function createLeaseCheck(
+  context: ConnectionContext,
+  announce: () => Promise<number>,
+  closed: AbortSignal,
+): () => Promise<void> {
+  let checkedAt: number | undefined;
+  let runningCheck: Promise<void> | undefined;
+
+  async function ensureLease(): Promise<void> {
+    if (checkedAt !== undefined && Date.now() - checkedAt < checkValidMs) return;
+    runningCheck ??= checkLease().finally(() => {
+      runningCheck = undefined;
+    });
+    await runningCheck;
+  }
+
+  async function checkLease(): Promise<void> {
+    const startedAt = Date.now();
+    const record = checkedAt === undefined ? undefined : await readConnection(context);
+    closed.throwIfAborted();
+    if (!record?.inbox || record.leaseUntil - startedAt < minLeaseMs)
+      await waitForInbox(context, await announce(), closed);
+    checkedAt = startedAt;
+  }
+
+  return ensureLease;
+}
+
+async function waitForInbox(
+  context: ConnectionContext,
+  sequenceNumber: number,
+  closed: AbortSignal,
+): Promise<void> {
+  const { broker } = context.config;
+  const deadline = Date.now() + creationTimeoutMs;
+  for (let delayMs = firstReadDelayMs; Date.now() < deadline; delayMs *= 2) {
+    await sleep(Math.min(delayMs, maxReadDelayMs), closed);
+    closed.throwIfAborted();
+    const record = await readConnection(context);
+    if (!record || record.counter < sequenceNumber) continue;
+    if (record.inbox) return;
+    throw new SpanMqError(
+      `broker ${broker} has no temporary destinations: deploy it with SpanMQ 0.2 or later`,
+      { code: "DESTINATION_NOT_FOUND" },
+    );
+  }
+  throw new SpanMqError(
+    `broker ${broker} did not create an inbox within a minute: check its control function's log`,
+    { code: "TIMEOUT" },
+  );
+}
+
+async function readConnection({
+  stateStore,
+  id,
+}: ConnectionContext): Promise<ConnectionRecord | undefined> {
+  return (await connectionRows(stateStore).read(id))?.value;
+}

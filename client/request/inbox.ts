@@ -1,0 +1,105 @@
+import pLimit from "p-limit";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import {
+  buildTemporaryDestination,
+  getInboxName,
+  type TemporaryKind,
+} from "../../core/destination/temporary.ts";
+import type { Message, TransportRecord } from "../../core/message/message.ts";
+import { isExpired } from "../../core/routing/expiry.ts";
+import { deadLetterExpired, decodeRecord } from "../consumer/consumer.ts";
+import { type Outcome, pollQueue } from "../consumer/poll.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { closedError, SpanMqError } from "../shared/errors.ts";
+import { TaskSet } from "../shared/tasks.ts";
+import { createSharedController } from "../shared/waiting.ts";
+import { createLeaseCheck } from "./inbox-lease.ts";
+
+/** Consecutive requests share one poll loop, and an unused inbox costs no polls. */
+const pollLingerMs = 2_000;
+
+/** Handles one temporary destination's messages. It must bound how many it holds at once. */
+type InboxListener = (message: Message, deliveryCount: number) => Promise<Outcome>;
+
+/** The one SQS queue that receives the messages of all a connection's temporary destinations. */
+export class Inbox {
+  readonly #context: ConnectionContext;
+  readonly #ensureLease: () => Promise<void>;
+  readonly #listeners = new Map<string, InboxListener>();
+  readonly #polls = new TaskSet();
+  readonly #closed = createSharedController();
+  #polling: AbortController | undefined;
+  #lingerTimer: NodeJS.Timeout | undefined;
+  #createdCount = 0;
+
+  /** @param announce Asks the broker for the inbox. Returns the announcement's sequence number. */
+  constructor(context: ConnectionContext, announce: () => Promise<number>) {
+    this.#context = context;
+    this.#ensureLease = createLeaseCheck(context, announce, this.#closed.signal);
+  }
+
+  /** Creates a temporary destination, and returns its name once messages can reach it. */
+  async add(kind: TemporaryKind, listener: InboxListener): Promise<string> {
+    await this.#ensureLease();
+    this.#closed.signal.throwIfAborted();
+    this.#createdCount += 1;
+    const owner = { broker: this.#context.config.broker, connection: this.#context.id };
+    const name = toDestinationKey(buildTemporaryDestination(kind, owner, this.#createdCount));
+    this.#listeners.set(name, listener);
+    clearTimeout(this.#lingerTimer);
+    this.#polling ??= this.#startPolling();
+    return name;
+  }
+
+  remove(name: string): void {
+    if (this.#listeners.delete(name) && this.#listeners.size === 0)
+      this.#lingerTimer = setTimeout(() => this.#stopPolling(), pollLingerMs).unref();
+  }
+
+  /** Stops polling. The broker deletes the queue when it learns that the connection has closed. */
+  async close(): Promise<void> {
+    this.#closed.abort(closedError());
+    this.#listeners.clear();
+    this.#stopPolling();
+    await this.#polls.drain();
+  }
+
+  #startPolling(): AbortController {
+    const { id, addresses, sqs, receiveSqs, onProblem } = this.#context;
+    const { url } = addresses.queueOf({ to: "own-queue", queue: getInboxName(id) });
+    const polling = createSharedController();
+    const missing = `the inbox ${url} has been missing for a minute: connect again`;
+    void this.#polls.run(() =>
+      pollQueue({
+        sqs,
+        receiveSqs,
+        url,
+        // A shared limit would let busy handlers block the replies that they are waiting for.
+        limit: pLimit(Number.POSITIVE_INFINITY),
+        signal: polling.signal,
+        handle: (record) => this.#handleRecord(url, record),
+        onProblem,
+        onMissing: () => onProblem(new SpanMqError(missing, { code: "DESTINATION_NOT_FOUND" })),
+      }),
+    );
+    return polling;
+  }
+
+  #stopPolling(): void {
+    clearTimeout(this.#lingerTimer);
+    this.#polling?.abort();
+    this.#polling = undefined;
+  }
+
+  async #handleRecord(url: string, record: TransportRecord): Promise<Outcome> {
+    const message = decodeRecord(this.#context, { url, name: "the inbox" }, record);
+    if (!message) return "retry";
+    const destination = toDestinationKey(message.destination);
+    const listener = this.#listeners.get(destination);
+    // The destination has been deleted. This is how late and repeated replies end.
+    if (!listener) return "acknowledge";
+    if (!isExpired(message, Date.now())) return listener(message, record.receiveCount);
+    const spec = { id: "inbox", destination, priority: 0 };
+    return deadLetterExpired(this.#context, spec, record, message);
+  }
+}

@@ -1,0 +1,37 @@
+import { readIdList } from "../../core/jms-bridge/message.ts";
+import type { PropertyValue } from "../../core/message/message.ts";
+import type { Connection } from "../api.ts";
+import { chooseSendMethod, type SendOptions } from "../producer/message.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import type { ReceivedRequest } from "./api.ts";
+
+/** Sends a reply to the request's `replyTo`, and returns the reply's message id. */
+export async function sendReply(
+  connection: Pick<Connection, "send" | "publish">,
+  request: ReceivedRequest,
+  body: string | Uint8Array,
+  options: SendOptions,
+): Promise<string> {
+  if (typeof request !== "object" || request === null) {
+    throw new SpanMqError("reply needs the received message as its first argument", {
+      code: "INVALID_ARGUMENT",
+    });
+  }
+  const { id, replyTo } = request;
+  if (!replyTo) {
+    throw new SpanMqError(`message ${id} has no replyTo: check message.replyTo before replying`, {
+      code: "INVALID_ARGUMENT",
+    });
+  }
+  const correlationId = options.correlationId ?? getCorrelationId(request);
+  return connection[chooseSendMethod(replyTo)](replyTo, body, { ...options, correlationId });
+}
+
+/** Each JMS bridge gives the request a new id. The requester knows only the first. */
+function getCorrelationId({ id, correlationId, properties = {} }: ReceivedRequest): string {
+  const strings = Object.entries(properties).flatMap(([name, value]): [string, PropertyValue][] =>
+    typeof value === "string" ? [[name, { type: "string", value }]] : [],
+  );
+  const [firstId] = readIdList(Object.fromEntries(strings));
+  return firstId || correlationId || id;
+}

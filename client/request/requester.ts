@@ -1,0 +1,141 @@
+import { randomUUID } from "node:crypto";
+import { withResolvers } from "../../core/with-resolvers.ts";
+import type { Connection } from "../api.ts";
+import { type ReceivedMessage, toReceivedMessage } from "../consumer/message.ts";
+import { sendUnlessAborted } from "../producer/abort.ts";
+import {
+  chooseSendMethod,
+  parseDestinationOrTemporary,
+  type SendOptions,
+  toProducerMessage,
+} from "../producer/message.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { closedError } from "../shared/errors.ts";
+import { checkInteger } from "../shared/validation.ts";
+import { onAbort } from "../shared/waiting.ts";
+import type { RequestOptions } from "./api.ts";
+import type { Inbox } from "./inbox.ts";
+import { ReplyQueues, type ReplyWaiter } from "./reply-queues.ts";
+import { type RequestProgress, requestTimeoutError } from "./timeout.ts";
+
+const defaultTimeoutMs = 30_000;
+/** The longest delay that `setTimeout` supports. */
+const maxTimeoutMs = 2 ** 31 - 1;
+
+interface BrokerInbox {
+  readonly context: ConnectionContext;
+  readonly inbox: Inbox;
+}
+
+/** Returns the `replyTo` for a request that is about to be sent through this broker. */
+export type ReplyToProvider = (broker: BrokerInbox) => Promise<string>;
+
+/** What a requester needs from a single-broker or failover connection. */
+interface RequestTransport extends Pick<Connection, "consume"> {
+  /** Calls `getReplyTo` before each attempt to send. Returns the message id. */
+  send(
+    method: "send" | "publish",
+    destination: string,
+    body: string | Uint8Array,
+    options: SendOptions,
+    getReplyTo: ReplyToProvider,
+  ): Promise<string>;
+}
+
+interface PendingRequest extends ReplyWaiter, RequestProgress {
+  reject(reason: unknown): void;
+}
+
+/**
+ * Sends requests and waits for their replies. By default each request gets a temporary queue of
+ * its own, which is only a name in the inbox. Its first message is the reply, whichever
+ * correlation id the replier chose.
+ */
+export class Requester {
+  readonly #transport: RequestTransport;
+  readonly #onProblem: (problem: Error) => void;
+  readonly #replyQueues: ReplyQueues;
+  readonly #pending = new Set<PendingRequest>();
+  #isClosed = false;
+
+  constructor(transport: RequestTransport, onProblem: (problem: Error) => void) {
+    this.#transport = transport;
+    this.#onProblem = onProblem;
+    this.#replyQueues = new ReplyQueues(transport.consume, onProblem);
+  }
+
+  async request(
+    destination: string,
+    body: string | Uint8Array,
+    { timeout, signal, ...options }: RequestOptions,
+  ): Promise<ReceivedMessage> {
+    if (this.#isClosed) throw closedError();
+    const timeoutMs = timeout ?? defaultTimeoutMs;
+    checkInteger("timeout", timeoutMs, 1, maxTimeoutMs);
+    const { promise: reply, resolve, reject } = withResolvers<ReceivedMessage>();
+    const ended = new AbortController();
+    const request: PendingRequest = {
+      destination,
+      ids: new Set(),
+      ended: ended.signal,
+      resolve,
+      reject,
+    };
+    const timer = setTimeout(() => reject(requestTimeoutError(request, timeoutMs)), timeoutMs);
+    const sendAndWait = (): Promise<ReceivedMessage> => {
+      this.#pending.add(request);
+      this.#send(request, body, options).catch(reject);
+      return reply;
+    };
+    try {
+      return await sendUnlessAborted(sendAndWait, signal, this.#onProblem);
+    } finally {
+      clearTimeout(timer);
+      this.#pending.delete(request);
+      ended.abort();
+    }
+  }
+
+  /** Rejects the requests that are still waiting, and all later ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const request of this.#pending) request.reject(closedError());
+  }
+
+  async #send(
+    request: PendingRequest,
+    body: string | Uint8Array,
+    options: SendOptions,
+  ): Promise<void> {
+    const { destination } = request;
+    const method = chooseSendMethod(destination);
+    // Validate and copy the arguments now, because the send may first wait for the inbox.
+    const parsed = parseDestinationOrTemporary(destination, method === "send" ? "queue" : "topic");
+    const { properties = {}, replyTo } = toProducerMessage(parsed, body, options, Date.now());
+    const bodyCopy = typeof body === "string" ? body : new Uint8Array(body);
+    const correlationId = options.correlationId ?? randomUUID();
+    request.ids.add(correlationId);
+    if (replyTo !== undefined) await this.#replyQueues.add(replyTo, request);
+
+    const getReplyTo: ReplyToProvider = async ({ context, inbox }) => {
+      const name = replyTo ?? (await createReplyQueue(inbox, request));
+      // Never start to send a request whose caller has given up.
+      request.ended.throwIfAborted();
+      request.attempt = { config: context.config, replyTo: name };
+      return name;
+    };
+    const sendOptions = { ...options, properties, correlationId };
+    request.ids.add(
+      await this.#transport.send(method, destination, bodyCopy, sendOptions, getReplyTo),
+    );
+  }
+}
+
+async function createReplyQueue(inbox: Inbox, { resolve, ended }: ReplyWaiter): Promise<string> {
+  const name = await inbox.add("temp-queue", async (message, deliveryCount) => {
+    resolve(toReceivedMessage(message, deliveryCount));
+    return "acknowledge";
+  });
+  onAbort(ended, () => inbox.remove(name));
+  return name;
+}

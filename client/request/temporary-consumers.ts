@@ -1,0 +1,151 @@
+import pLimit, { type LimitFunction } from "p-limit";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import type { Message } from "../../core/message/message.ts";
+import { compileSelector } from "../../core/selector/compile.ts";
+import type { Consumer } from "../api.ts";
+import { defaultConcurrency, type Handler, toOutcome } from "../consumer/consumer.ts";
+import { toReceivedMessage } from "../consumer/message.ts";
+import type { Outcome } from "../consumer/poll.ts";
+import { createClose, runHandler } from "../shared/closing.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import type { ConsumeOptions, SubscribeOptions } from "../shared/options.ts";
+import { TaskSet } from "../shared/tasks.ts";
+import { checkConsumerArguments, checkSelector } from "../shared/validation.ts";
+
+const defaultPrefetchSize = 100;
+const maxPostponeSeconds = 10;
+
+interface TemporaryConsumer {
+  readonly handler: Handler;
+  readonly priority: number;
+  readonly prefetchSize: number;
+  readonly limit: LimitFunction;
+  readonly tasks: TaskSet;
+  readonly stopping: AbortController;
+  accepts(message: Message): boolean;
+  /** Messages that are being handled or wait for a free handler. */
+  heldCount: number;
+  filteredCount: number;
+}
+
+/** Distributes one temporary destination's messages among its consumers, within the process. */
+export class TemporaryConsumers {
+  readonly #context: Pick<ConnectionContext, "id" | "onProblem">;
+  /** In order of their next turn. */
+  readonly #consumers = new Set<TemporaryConsumer>();
+  /** By message id: the subscribers that still need a topic message when it is redelivered. */
+  readonly #unfinished = new Map<string, readonly TemporaryConsumer[]>();
+
+  constructor(context: Pick<ConnectionContext, "id" | "onProblem">) {
+    this.#context = context;
+  }
+
+  add(handler: Handler, options: ConsumeOptions & SubscribeOptions): Consumer {
+    checkConsumerArguments(handler, options);
+    const { priority = 0, concurrency = defaultConcurrency, noLocal, signal } = options;
+    if (options.exclusive) {
+      throw new SpanMqError(
+        "a temporary queue has no exclusive consumers: open only one consumer",
+        { code: "INVALID_ARGUMENT" },
+      );
+    }
+    const selector = checkSelector(options.selector);
+    signal?.throwIfAborted();
+    const matchesSelector = selector === undefined ? () => true : compileSelector(selector);
+    const consumer: TemporaryConsumer = {
+      handler,
+      priority,
+      prefetchSize: options.prefetchSize ?? Math.max(defaultPrefetchSize, concurrency),
+      limit: pLimit(concurrency),
+      tasks: new TaskSet(),
+      stopping: new AbortController(),
+      accepts: (message) =>
+        !(noLocal && message.connection === this.#context.id) && matchesSelector(message),
+      heldCount: 0,
+      filteredCount: 0,
+    };
+    this.#consumers.add(consumer);
+    const close = createClose(() => this.#stop(consumer), signal, this.#context.onProblem);
+    const filteredCount = (): number => consumer.filteredCount;
+    return { close, [Symbol.asyncDispose]: close, filteredCount, passedOver: filteredCount };
+  }
+
+  deliver(message: Message, deliveryCount: number): Promise<Outcome> {
+    return message.destination.kind === "temp-topic"
+      ? this.#deliverToAll(message, deliveryCount)
+      : this.#deliverToOne(message, deliveryCount);
+  }
+
+  async stopAll(): Promise<void> {
+    await Promise.all([...this.#consumers].map((consumer) => this.#stop(consumer)));
+  }
+
+  async #deliverToOne(message: Message, deliveryCount: number): Promise<Outcome> {
+    const [consumer] = [...this.#consumers]
+      .filter((candidate) => isOpen(candidate) && hasRoom(candidate) && candidate.accepts(message))
+      .sort((left, right) => right.priority - left.priority);
+    if (!consumer) return postpone(deliveryCount);
+    // Move the consumer to the end of the turn order.
+    this.#consumers.delete(consumer);
+    this.#consumers.add(consumer);
+    return this.#handle(consumer, message, deliveryCount);
+  }
+
+  async #deliverToAll(message: Message, deliveryCount: number): Promise<Outcome> {
+    const subscribers = (this.#unfinished.get(message.id) ?? [...this.#consumers]).filter(isOpen);
+    const outcomes = await Promise.all(
+      subscribers.map(async (subscriber): Promise<Outcome> => {
+        if (subscriber.accepts(message)) return this.#handle(subscriber, message, deliveryCount);
+        subscriber.filteredCount += 1;
+        return "acknowledge";
+      }),
+    );
+    const unfinished = subscribers.filter((_, index) => outcomes[index] !== "acknowledge");
+    if (unfinished.length > 0) this.#unfinished.set(message.id, unfinished);
+    else this.#unfinished.delete(message.id);
+    return outcomes.find((outcome) => outcome !== "acknowledge") ?? "acknowledge";
+  }
+
+  async #handle(
+    consumer: TemporaryConsumer,
+    message: Message,
+    deliveryCount: number,
+  ): Promise<Outcome> {
+    if (!hasRoom(consumer)) return postpone(deliveryCount);
+    const { handler, limit, tasks, stopping } = consumer;
+    const callHandler = () =>
+      isOpen(consumer) ? handler(toReceivedMessage(message, deliveryCount)) : { later: 0 };
+    consumer.heldCount += 1;
+    try {
+      return toOutcome(await tasks.run(() => limit(runHandler, callHandler, stopping.signal)));
+    } catch (cause) {
+      const text =
+        `the handler of ${toDestinationKey(message.destination)} failed on message ` +
+        `${message.id}, which will be redelivered`;
+      this.#context.onProblem(new SpanMqError(text, { code: "HANDLER_FAILED", cause }));
+      return "retry";
+    } finally {
+      consumer.heldCount -= 1;
+    }
+  }
+
+  async #stop(consumer: TemporaryConsumer): Promise<void> {
+    consumer.stopping.abort();
+    await consumer.tasks.drain();
+    this.#consumers.delete(consumer);
+  }
+}
+
+function isOpen({ stopping }: TemporaryConsumer): boolean {
+  return !stopping.signal.aborted;
+}
+
+function hasRoom({ heldCount, prefetchSize }: TemporaryConsumer): boolean {
+  return heldCount < prefetchSize;
+}
+
+/** Returns a message to the inbox, for a second longer each time that no consumer can take it. */
+function postpone(deliveryCount: number): Outcome {
+  return { later: Math.min(deliveryCount, maxPostponeSeconds) * 1_000 };
+}

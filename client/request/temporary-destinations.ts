@@ -1,0 +1,65 @@
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import type { TemporaryKind } from "../../core/destination/temporary.ts";
+import type { Consumer } from "../api.ts";
+import type { Handler } from "../consumer/consumer.ts";
+import { createClose } from "../shared/closing.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { closedError, SpanMqError } from "../shared/errors.ts";
+import type { ConsumeOptions, SubscribeOptions } from "../shared/options.ts";
+import type { TemporaryDestination } from "./api.ts";
+import type { Inbox } from "./inbox.ts";
+import { TemporaryConsumers } from "./temporary-consumers.ts";
+
+/** The temporary queues and topics that the application has created on one connection. */
+export class TemporaryDestinations {
+  readonly #context: ConnectionContext;
+  readonly #inbox: Inbox;
+  readonly #consumersByName = new Map<string, TemporaryConsumers>();
+  #isClosing = false;
+
+  constructor(context: ConnectionContext, inbox: Inbox) {
+    this.#context = context;
+    this.#inbox = inbox;
+  }
+
+  get names(): readonly string[] {
+    return [...this.#consumersByName.keys()];
+  }
+
+  async create(kind: TemporaryKind): Promise<TemporaryDestination> {
+    if (this.#isClosing) throw closedError();
+    const consumers = new TemporaryConsumers(this.#context);
+    const name = await this.#inbox.add(kind, (...delivery) => consumers.deliver(...delivery));
+    this.#consumersByName.set(name, consumers);
+    const remove = createClose(() => this.#delete(name), undefined, this.#context.onProblem);
+    return { name, delete: remove, [Symbol.asyncDispose]: remove };
+  }
+
+  addConsumer(
+    destination: Destination,
+    handler: Handler,
+    options: ConsumeOptions & SubscribeOptions,
+  ): Consumer {
+    if (this.#isClosing) throw closedError();
+    const name = toDestinationKey(destination);
+    const consumers = this.#consumersByName.get(name);
+    if (consumers) return consumers.add(handler, options);
+    throw new SpanMqError(
+      `${name} has been deleted or belongs to another connection: only the connection that ` +
+        "created a temporary destination can consume it",
+      { code: "DESTINATION_NOT_FOUND" },
+    );
+  }
+
+  /** Deletes every destination and waits for the running handlers. */
+  async deleteAll(): Promise<void> {
+    this.#isClosing = true;
+    await Promise.all(this.names.map((name) => this.#delete(name)));
+  }
+
+  async #delete(name: string): Promise<void> {
+    this.#inbox.remove(name);
+    await this.#consumersByName.get(name)?.stopAll();
+    this.#consumersByName.delete(name);
+  }
+}
