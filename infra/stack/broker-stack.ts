@@ -7,6 +7,7 @@ import { listFeedLanes } from "../../core/config/feeds.ts";
 import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
 import type { Network } from "../../core/config/network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
+import { findSqsRedrive } from "../../core/config/redelivery.ts";
 import { checkDestinationName } from "../../core/config/warnings/names.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
@@ -35,6 +36,7 @@ import {
   createDeclaredDurables,
   type DurableSubscription,
 } from "../destinations/durable-subscription.ts";
+import { addSqsRedrive, getPolicyQueueOptions } from "../destinations/redelivery.ts";
 import { addLifecycleResources } from "../lifecycle/lifecycle.ts";
 import { applyDeploymentSettings } from "../settings/apply.ts";
 import { allowCrossAccountBridges } from "./bridge-access.ts";
@@ -164,6 +166,7 @@ export class BrokerStack extends Stack {
     this.deployment = this.#createDeployment(links, bridges);
     this.#declareFromConfig(config);
     this.durableSubscriptions = createDeclaredDurables(this.#destinations, topology);
+    for (const consumer of config.consumers) this.#limitRedeliveries(consumer);
     this.bridges = this.#createBridges(bridges, timeoutSeconds);
     for (const { queue, fifoQueue } of [...this.incomingLinks, ...this.outgoingLinks])
       this.#backlogAlarms.watch(queue, fifoQueue);
@@ -203,6 +206,7 @@ export class BrokerStack extends Stack {
     const declared =
       existing ??
       new DeclaredQueue(this.#destinations, this.#topology.local.queue(name), {
+        ...getPolicyQueueOptions(this.#topology.config, name),
         ...options,
         ...this.#getDestinationProps(name),
       });
@@ -279,6 +283,21 @@ export class BrokerStack extends Stack {
           '"forwardOnly": false without sendWhenNotMatched',
       );
     this.#consumers.push(consumer);
+    this.#limitRedeliveries(consumer);
+  }
+
+  #limitRedeliveries(consumer: DeclaredConsumer): void {
+    const redrive = findSqsRedrive(this.#topology.config, consumer);
+    if (!redrive) return;
+    const { name } = redrive.destination;
+    const source = consumer.durable
+      ? this.durableSubscriptions.find(({ key }) => key === consumer.durable)?.queue
+      : this.#queues.get(name)?.resource;
+    addSqsRedrive(source, redrive, {
+      ...this.#getDestinationProps(name),
+      dispatch: this.functions.dispatch,
+      timeoutSeconds: this.#timeoutSeconds,
+    });
   }
 
   #declareFromConfig({ queues, topics, consumers }: BrokerConfig): void {

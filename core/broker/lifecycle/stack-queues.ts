@@ -2,6 +2,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listFeedLanes } from "../../config/feeds.ts";
 import { hasFifoIngress, listLinkLanes } from "../../config/fifo-lanes.ts";
 import { getBridgeInputQueue } from "../../config/jms-bridge.ts";
+import { listSqsRedrives } from "../../config/redelivery.ts";
 import type { Addresses } from "../../destination/addresses.ts";
 import { isExisting } from "../../destination/existing.ts";
 
@@ -33,6 +34,7 @@ export function listStackQueues(config: BrokerConfig, addresses: Addresses): Sta
       addresses.ingressQueue,
       ...(hasFifo ? [addresses.ingressFifoQueue] : []),
       ...listFeedLanes(config).map(addresses.feedQueue),
+      ...listSqsRedrives(config).map(({ name }) => addresses.exhaustedQueue(name)),
       ...listLanes("to").map(({ from, name, fifo }) => addresses.inboundQueue(from, name, fifo)),
       ...bridgeInputs.map(addresses.clientQueue),
     ],

@@ -1,0 +1,62 @@
+import { Duration } from "aws-cdk-lib";
+import { Code, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambda";
+import { expect, test } from "vitest";
+import { resolveTemplate } from "../../support/template/deployed.ts";
+import { buildTestStack, usAccount } from "../../support/template/networks.ts";
+import { evaluateRequest } from "../../support/template/policy.ts";
+
+const settings = { redeliveryPolicy: { maximumRedeliveries: 3 }, visibilityTimeoutSeconds: 45 };
+const us = {
+  region: "us-east-1",
+  account: usAccount,
+  queues: ["clients"],
+  consumers: [
+    { destination: "queue://plain" },
+    { destination: "topic://news", clientID: "app", subscriptionName: "audit" },
+  ],
+  destinationPolicies: ["queue://>", "topic://>"].map((destination) => ({
+    destination,
+    ...settings,
+  })),
+};
+const stack = buildTestStack({ network: "n", brokers: { us } }, "us");
+const worker = new LambdaFunction(stack, "Worker", {
+  runtime: Runtime.NODEJS_22_X,
+  handler: "index.handler",
+  code: Code.fromInline("exports.handler = () => {};"),
+  timeout: Duration.seconds(10),
+});
+stack.queue("lambda").addConsumer(worker);
+stack.queue("plain").configureForLambda(1);
+const deadLetterQueue = { queue: stack.queue("clients").queue, maxReceiveCount: 9 };
+stack.queue("own", { deadLetterQueue }).addConsumer(worker);
+const template = resolveTemplate(stack);
+
+function findQueue(prefix: string) {
+  return template
+    .ofType("AWS::SQS::Queue")
+    .find(({ properties }) => properties.QueueName?.startsWith(`spanmq-n-us-${prefix}`))
+    ?.properties;
+}
+
+test.each([
+  ["q-clients", 45, undefined],
+  ["q-plain", 45, 4],
+  ["q-lambda", 60, 4],
+  ["q-own", 60, 9],
+  ["s-durable", 45, 4],
+])("%s has visibility %i and receive limit %s", (name, seconds, limit) => {
+  const { VisibilityTimeout, RedrivePolicy } = findQueue(name);
+  expect([VisibilityTimeout, RedrivePolicy?.maxReceiveCount]).toEqual([seconds, limit]);
+});
+
+test.each(["q-lambda", "s-durable"])("dispatch consumes what SQS moves from %s", (name) => {
+  const resource = findQueue(name).RedrivePolicy.deadLetterTargetArn;
+  const role = "spanmq-n-us-dispatch";
+  const caller = { role: `arn:aws:iam::${usAccount}:role/${role}` };
+  const request = { caller, action: "sqs:ReceiveMessage", resource, owner: usAccount };
+  expect(evaluateRequest(request, template.identityPolicy(role), [])).toBe("allowed");
+  expect(
+    template.named("AWS::Lambda::EventSourceMapping", "EventSourceArn", resource),
+  ).toBeDefined();
+});
