@@ -1,6 +1,8 @@
 import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { changeVisibility } from "../../aws/sqs/visibility.ts";
 import { groupBy } from "../../core/group-by.ts";
+import { resolvePolicy } from "../../core/policy/policy.ts";
+import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { matchesSubscriber } from "../../core/presence/subscriber-filter.ts";
 import { isExpired } from "../../core/routing/expiry.ts";
@@ -67,7 +69,13 @@ async function processRecord(
     return toOutcome(await handler(received));
   } catch (cause) {
     const text = `message ${message.id} of ${received.destination} failed and will be redelivered`;
-    throw new SpanMqError(text, { code: "HANDLER_FAILED", cause });
+    const error = new SpanMqError(text, { code: "HANDLER_FAILED", cause });
+    const policies = context.config.destinationPolicies ?? [];
+    const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
+    // An SNS event has no receipt, and Lambda decides when to retry it.
+    if (!redeliveryPolicy || !record.receipt) throw error;
+    context.onProblem(error);
+    return { later: getRedeliveryDelayMs(redeliveryPolicy, transport.receiveCount, Math.random()) };
   }
 }
 
