@@ -31,7 +31,7 @@ export interface DeadLetterReason {
  * A consumer's report that a message has expired or used up its deliveries, sent with the message
  * to the broker's ingress queue. The broker accepts the report even if its own clock disagrees.
  */
-export interface ExpiryReport {
+export interface ConsumerReport {
   /** How the last permitted delivery failed. Absent for an expired message. */
   readonly failure?: string | undefined;
   readonly destination: string;
@@ -108,9 +108,9 @@ export function withoutReason({
 }
 
 /** Reads a consumer's report. A broker's dead letter has the same reason, but also a `why`. */
-export function readExpiryReport({
+export function readConsumerReport({
   attributes,
-}: Pick<WireMessage, "attributes">): ExpiryReport | undefined {
+}: Pick<WireMessage, "attributes">): ConsumerReport | undefined {
   const report = readReason(attributes);
   if (report?.reason === "redelivery-limit" && report.failure !== undefined) return report;
   return report?.reason === "expired" && report.why === undefined ? report : undefined;

@@ -1,5 +1,5 @@
 import { toDestinationKey } from "../destination/destination.ts";
-import { failureCauseProperty, isRedriven, readExpiryReport, readReason } from "./dead-letter.ts";
+import { failureCauseProperty, isRedriven, readConsumerReport, readReason } from "./dead-letter.ts";
 import type { Hash, Message, TransportRecord } from "./message.ts";
 import { destinationAttribute, fromAttribute } from "./wire/attributes.ts";
 import type { Header } from "./wire/header.ts";
@@ -25,8 +25,8 @@ export function prepareRedrive(
   message: Message,
   hash: Hash,
 ): Message | undefined {
-  // A consumer returned this message as expired. It must be dead-lettered, not delivered again.
-  if (readExpiryReport(record)) return undefined;
+  // A consumer gave up on this message. It must be dead-lettered, not delivered again.
+  if (readConsumerReport(record)) return undefined;
   if (
     getOriginalDestination(header) !== undefined ||
     ["expired", "redelivery-limit"].includes(readReason(record.attributes)?.reason ?? "")

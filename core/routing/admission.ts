@@ -1,7 +1,7 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
 import { getConnectorFilter, isPermitted } from "../config/connector-filter.ts";
 import type { BrokerId } from "../ids.ts";
-import type { ExpiryReport } from "../message/dead-letter.ts";
+import type { ConsumerReport } from "../message/dead-letter.ts";
 import type { Message } from "../message/message.ts";
 import type { PolicyValues } from "../policy/policy.ts";
 import { planExhausted } from "./exhausted.ts";
@@ -17,7 +17,7 @@ export interface Admission {
   readonly connectors: readonly NetworkConnector[];
   readonly policy: PolicyValues;
   /** Set if a consumer returned the message to be dead-lettered. */
-  readonly expiryReport?: ExpiryReport | undefined;
+  readonly consumerReport?: ConsumerReport | undefined;
   readonly now: number;
 }
 
@@ -31,12 +31,13 @@ export interface Admission {
  */
 export function evaluateAdmission(
   message: Message,
-  { self, came: connector, connectors, policy, expiryReport, now }: Admission,
+  { self, came: connector, connectors, policy, consumerReport, now }: Admission,
 ): Plan | undefined {
   const isTopic = message.destination.kind === "topic";
-  if (expiryReport?.failure !== undefined) return planExhausted(message, policy, expiryReport, now);
-  if (expiryReport || isExpired(message, now))
-    return planExpired(message, policy, now, expiryReport?.subscription);
+  if (consumerReport?.failure !== undefined)
+    return planExhausted(message, policy, consumerReport, now);
+  if (consumerReport || isExpired(message, now))
+    return planExpired(message, policy, now, consumerReport?.subscription);
   if (!connector) return undefined;
   if (!isPermitted(getConnectorFilter(connector), message.destination))
     return { plan: isTopic ? "drop" : "dead-letter", reason: "not-permitted" };

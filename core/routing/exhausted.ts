@@ -1,5 +1,5 @@
 import { isPlainDestination } from "../destination/plain.ts";
-import { type ExpiryReport, failureCauseProperty } from "../message/dead-letter.ts";
+import { type ConsumerReport, failureCauseProperty } from "../message/dead-letter.ts";
 import type { Message } from "../message/message.ts";
 import { getDeadLetterDestination } from "../policy/dead-letters.ts";
 import type { PolicyValues } from "../policy/policy.ts";
@@ -13,7 +13,7 @@ import type { Plan } from "./plan.ts";
 export function planExhausted(
   { destination, deliveryMode, properties }: Message,
   { deadLetterStrategy: strategy }: PolicyValues,
-  { failure, subscription }: ExpiryReport,
+  { failure, subscription }: ConsumerReport,
   now: number,
 ): Plan {
   const reason = "redelivery-limit";

@@ -7,7 +7,7 @@ import {
   toDestination,
 } from "../../destination/destination.ts";
 import type { BrokerId, LinkId } from "../../ids.ts";
-import { readExpiryReport } from "../dead-letter.ts";
+import { readConsumerReport } from "../dead-letter.ts";
 import type { Message, TransportRecord, Verify } from "../message.ts";
 import { decodeProbe } from "../probe.ts";
 import { getOriginalDestination, prepareRedrive } from "../redrive.ts";
@@ -77,7 +77,7 @@ export function decodeIngress(
 
   const { [destinationAttribute]: _address, ...attributes } = record.attributes;
   // In an expired message that a consumer returns, `destination` is user data, so it stays.
-  const delivered = readExpiryReport(record) ? record : { ...record, attributes };
+  const delivered = readConsumerReport(record) ? record : { ...record, attributes };
   const message = buildMessage(delivered, checked, { destination });
   if ("fault" in message) return toArrival(record, message);
 
@@ -179,7 +179,7 @@ export function readHeaderDestination({
  * that a consumer returns, that attribute is user data and not an address.
  */
 function readAddress(record: TransportRecord, header: Header): string | undefined {
-  const report = readExpiryReport(record);
+  const report = readConsumerReport(record);
   if (report) return header.destination ?? report.destination;
   const address = readTextAttribute(record.attributes, destinationAttribute);
   return address === undefined

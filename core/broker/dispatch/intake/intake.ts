@@ -123,8 +123,8 @@ async function planWave(
   const messages = records.flatMap((record, index) => {
     const arrival = arrivals[index];
     if (arrival?.arrival !== "message") return [];
-    const expiryReport = findConsumerReport(source, record);
-    return splitByDestination({ ...arrival, expiryReport });
+    const consumerReport = findConsumerReport(source, record);
+    return splitByDestination({ ...arrival, consumerReport });
   });
   // Virtual destinations copy a message to other queues and topics. For a topic, this happens on
   // the feed (a queue subscribed to the topic), because a direct SNS publish skips the ingress.

@@ -135,7 +135,8 @@ function loadGroupOwners(
   const grouped = messages.flatMap((routable): GroupedMessage[] => {
     const { destination, groupId } = routable.message;
     if (!groupId || destination.kind !== "queue" || isFifo(destination)) return [];
-    if (context.getPolicy(destination).messageGroups === false || routable.expiryReport) return [];
+    if (context.getPolicy(destination).messageGroups === false || routable.consumerReport)
+      return [];
     const view = context.views.get(toDestinationKey(destination));
     return view && view.candidates.length > 0 ? [{ routable, view }] : [];
   });
@@ -180,7 +181,7 @@ async function planWithinLimits(
 function routeMessage(context: PlanningContext, routable: RoutableMessage): Route {
   const { config, now } = context;
   const { connectors } = config;
-  const { message, cameBy, expiryReport } = routable;
+  const { message, cameBy, consumerReport } = routable;
   const { destination } = message;
   const temporaryPlan = context.temporaryPlans.get(message);
   if (temporaryPlan) return { route: "plan", plan: temporaryPlan };
@@ -191,7 +192,7 @@ function routeMessage(context: PlanningContext, routable: RoutableMessage): Rout
     came: inboundConnector,
     connectors,
     policy: context.getPolicy(destination),
-    expiryReport,
+    consumerReport,
     now,
   });
   if (rejectionPlan) return { route: "plan", plan: rejectionPlan };

@@ -54,11 +54,11 @@ export async function planTemporaryRoutes(
 
 async function planMessage(
   context: TemporaryContext,
-  { message, cameBy, expiryReport }: RoutableMessage,
+  { message, cameBy, consumerReport }: RoutableMessage,
 ): Promise<Plan> {
   const { slice: config } = context.broker;
   const { destination } = message;
-  if (expiryReport || isExpired(message, context.now))
+  if (consumerReport || isExpired(message, context.now))
     return planExpired(message, resolvePolicy([], destination), context.now);
 
   const owner = getTemporaryOwner(destination);

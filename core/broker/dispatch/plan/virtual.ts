@@ -78,12 +78,19 @@ export function withoutCopies(original: RoutableMessage): Expansion {
 /** An expired or excluded message is not copied. Routing drops or dead-letters it once. */
 function isAdmitted(
   { broker, connectors, destinationPolicies = [] }: BrokerConfig,
-  { message, cameBy, expiryReport }: RoutableMessage,
+  { message, cameBy, consumerReport }: RoutableMessage,
   now: number,
 ): boolean {
   const came = connectors.find(({ link }) => link === cameBy);
   const policy = resolvePolicy(destinationPolicies, message.destination);
-  return !evaluateAdmission(message, { self: broker, came, connectors, policy, expiryReport, now });
+  return !evaluateAdmission(message, {
+    self: broker,
+    came,
+    connectors,
+    policy,
+    consumerReport,
+    now,
+  });
 }
 
 /** Follows targets that are virtual destinations themselves. Lists each recipient once. */

@@ -4,7 +4,7 @@ import { type Addresses, getBrokerAddresses } from "../../../destination/address
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { parseTopicArn } from "../../../destination/topic-arn.ts";
 import type { LinkId } from "../../../ids.ts";
-import { type ExpiryReport, readExpiryReport } from "../../../message/dead-letter.ts";
+import { type ConsumerReport, readConsumerReport } from "../../../message/dead-letter.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import {
   decodeBacklog,
@@ -46,8 +46,8 @@ export function getSourceName(source: Source): string {
 export function findConsumerReport(
   source: IntakeSource,
   record: TransportRecord,
-): ExpiryReport | undefined {
-  if (source.kind === "ingress") return readExpiryReport(record);
+): ConsumerReport | undefined {
+  if (source.kind === "ingress") return readConsumerReport(record);
   if (source.kind !== "exhausted") return undefined;
   const { destination, subscription, maxReceiveCount } = source.redrive;
   const failure = `delivery ${maxReceiveCount} was not acknowledged`;

@@ -1,7 +1,7 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import type { Delivery, DeliveryResult } from "../../../delivery/deliver.ts";
 import type { LinkId } from "../../../ids.ts";
-import type { ExpiryReport } from "../../../message/dead-letter.ts";
+import type { ConsumerReport } from "../../../message/dead-letter.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendResult } from "../../../ports/send.ts";
@@ -21,8 +21,8 @@ export interface RoutableMessage {
   readonly arrivedAt?: number;
   /** Set if a virtual destination has just made this copy. */
   readonly isCopy?: true;
-  /** Set if a consumer returned the message because it had expired. */
-  readonly expiryReport?: ExpiryReport | undefined;
+  /** Set if a consumer returned the message because it expired or used up its deliveries. */
+  readonly consumerReport?: ConsumerReport | undefined;
 }
 
 /** A message with its routing decision. */
