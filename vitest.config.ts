@@ -11,10 +11,14 @@ interface Project {
 
 /** One project per folder of `test/`. */
 const projects: Readonly<Record<string, Project>> = {
-  core: { timeoutMs: 120_000, isolate: false, slow: ["network/fifo/properties"] },
+  core: {
+    timeoutMs: 120_000,
+    isolate: false,
+    slow: ["network/destinations/many-destinations", "network/fifo/properties"],
+  },
   aws: { timeoutMs: 60_000, slow: ["hostile/*"] },
   functions: { timeoutMs: 60_000, isolate: false },
-  infra: { timeoutMs: 120_000, isolate: false, slow: ["separate-cdk-copy"] },
+  infra: { timeoutMs: 120_000, isolate: false, slow: ["separate-cdk-copy", "stack/quotas"] },
   client: {
     timeoutMs: 300_000,
     slow: [
@@ -30,6 +34,7 @@ const projects: Readonly<Record<string, Project>> = {
     slow: [
       "existing",
       "{hostile,scenes}/*",
+      "lifecycle",
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
   },

@@ -69,6 +69,7 @@ async function printStatements(statements: readonly OwnerStatement[]): Promise<v
 async function checkFile(file: string, includeSameAccount: boolean): Promise<CheckReport> {
   const { describeConfigWarning } = await import("../../core/config/warnings/warning.ts");
   const { listOwnerStatements } = await import("../../core/config/existing-access.ts");
+  const { checkStackLimits } = await import("../../core/config/deployment/stack-limits.ts");
   try {
     const config = await loadNetworkFile(file);
     const { network, brokers, connectors, jmsBridges, warnings } = config;
@@ -78,7 +79,7 @@ async function checkFile(file: string, includeSameAccount: boolean): Promise<Che
       pluralize(jmsBridges.length, "bridge"),
     ];
     return {
-      errors: [],
+      errors: checkStackLimits(config),
       warnings: warnings.map((warning) => ({
         id: warning.warning,
         message: describeConfigWarning(warning),

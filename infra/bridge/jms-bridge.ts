@@ -7,6 +7,7 @@ import { resolveRetries } from "../../core/config/jms-bridge.ts";
 import { AuditTable } from "../constructs/audit-table.ts";
 import type { Permission } from "../constructs/function.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
+import { omitUnavailableProperties } from "../settings/regions.ts";
 import { BridgeTransfer, type BridgeTransferProps, sendKeyActions } from "./bridge-transfer.ts";
 import type { JmsBridgeProps } from "./props.ts";
 import { TopicSource } from "./topic-source.ts";
@@ -42,6 +43,7 @@ export class JmsBridge extends Construct {
    */
   constructor(scope: Construct, id: string, props: JmsBridgeProps) {
     super(scope, id);
+    omitUnavailableProperties(this);
     const errors = validateBridgeProps(this, props);
     if (errors.length > 0) throw new Error(`JMS bridge ${id}: ${errors.join("; ")}`);
     const {

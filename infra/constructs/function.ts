@@ -13,6 +13,9 @@ import { Construct } from "constructs";
 import { bundling } from "../bundling.ts";
 import { packageFile, prebuiltHandlerFolder, runsFromSource } from "../package-files.ts";
 
+/** The CDK spreads a large policy over several of 6 KB each, but never splits a statement. */
+const maxArnsPerStatement = 15;
+
 /** An IAM allow statement. It is skipped if `resources` is empty. */
 export interface Permission {
   readonly actions: readonly string[];
@@ -75,10 +78,12 @@ export class BrokerFunction extends Construct {
 
   /** Adds a statement to the function's role and acknowledges its wildcard ARNs for cdk-nag. */
   allow({ actions, resources, conditions = {} }: Permission): void {
-    if (resources.length === 0) return;
-    this.role.addToPolicy(
-      new PolicyStatement({ actions: [...actions], resources: [...resources], conditions }),
-    );
+    for (let start = 0; start < resources.length; start += maxArnsPerStatement) {
+      const arns = resources.slice(start, start + maxArnsPerStatement);
+      this.role.addToPolicy(
+        new PolicyStatement({ actions: [...actions], resources: arns, conditions }),
+      );
+    }
     for (const wildcard of resources.filter((arn) => arn.endsWith("*"))) {
       const id = `AwsSolutions-IAM5[Resource::${formatArnForNag(Stack.of(this), wildcard)}]`;
       Validations.of(this.role).acknowledge({ id, reason: explainWildcard(wildcard) });

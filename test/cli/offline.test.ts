@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { findInstallSource } from "../../cli/project-template.ts";
+import { aMesh } from "../support/large-networks.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
 
 const network = {
@@ -109,5 +110,13 @@ describe("check", () => {
     const stderr = expect.stringContaining("warning (parallel-links)");
     expect(await runCli(["check"], { cwd })).toMatchObject({ code: 0, stderr });
     expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({ code: 1, stderr });
+  });
+});
+
+test("check rejects a network that exceeds the stack limits and names the remedy", async () => {
+  const cwd = createDirectory({ "network.jsonc": aMesh(50) });
+  expect(await runCli(["check"], { cwd })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("49 linked brokers, but the limit is 25; link the brokers"),
   });
 });

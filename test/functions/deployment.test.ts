@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { generateSigningKey, sha256 } from "../../aws/crypto/keys.ts";
 import { createAddressResolver } from "../../aws/shared/addresses.ts";
 import type { OutgoingEvent } from "../../core/ports/control.ts";
@@ -73,6 +73,17 @@ describe("deployment handler", () => {
       peerKeys: {},
     });
     expect(sent).toEqual([{ to: "a", event: { event: "deployed", version: 42 } }]);
+  });
+
+  test("removes the signing key if the first deployment fails, but not if a later one does", async () => {
+    const { handler, stateStore, keys } = setUpHandler();
+    const write = vi.spyOn(stateStore, "write").mockRejectedValueOnce(new Error("denied"));
+    await expect(handler(request("Create"), aContext())).rejects.toThrow("denied");
+    expect(keys).toEqual([]);
+    await handler(request("Create"), aContext());
+    write.mockRejectedValueOnce(new Error("denied"));
+    await expect(handler(request("Update"), aContext())).rejects.toThrow("denied");
+    expect(keys).toHaveLength(1);
   });
 
   test("keeps the signing key and peers' data on a repeat or an update", async () => {

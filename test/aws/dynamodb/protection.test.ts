@@ -1,5 +1,5 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { createDeletionProtection } from "../../../aws/dynamodb/protection.ts";
 import { stubClient } from "../../support/stub.ts";
 import { useEmulators } from "../../support/worlds/emulator-world.ts";
@@ -38,6 +38,14 @@ describe("deletion protection", () => {
     expect(isBusy()).toBe(false);
     await protection.lift();
     expect(calls).toEqual([{ TableName: "brain", DeletionProtectionEnabled: false }]);
+  });
+
+  test("turns protection on, and retries while DynamoDB is busy", async () => {
+    const { dynamo, calls } = protectedTable(false);
+    const busy = Object.assign(new Error("try again"), { name: "ThrottlingException" });
+    vi.spyOn(dynamo, "send").mockRejectedValueOnce(busy);
+    await createDeletionProtection(dynamo, ["brain"], async () => {}).enable();
+    expect(calls).toEqual([{ TableName: "brain", DeletionProtectionEnabled: true }]);
   });
 
   const emulators = useEmulators();
