@@ -1,5 +1,7 @@
 import { type Command, Option } from "commander";
+import type { AdminNetwork } from "../admin/shared/network.ts";
 import type { BrokerOptions, Connection } from "../client/index.ts";
+import type { Network } from "../core/config/network.ts";
 import { createIntegerParser, defaultPort, maxPort } from "./arguments.ts";
 import { CliError, describeError, exitCodes, hasErrorCode } from "./errors.ts";
 import {
@@ -74,34 +76,36 @@ export async function connectToBroker<T>(
   }
 }
 
-/** A network file supplies the region only if it describes the requested network. */
-async function resolveBroker({
-  config,
-  network,
-  broker,
-  region,
-}: ConnectionFlags): Promise<BrokerOptions> {
-  const name =
-    network ?? (config === undefined ? process.env.SPANMQ_NETWORK || undefined : undefined);
-  const file = config ?? (name && broker && region ? undefined : await findNetworkFile());
-  if (file !== undefined) {
-    const loaded = await loadNetworkFile(file);
-    if (name === undefined || name === loaded.network) {
-      const selected = selectBroker(loaded, broker);
-      if (region !== undefined && region !== selected.region)
-        throw new CliError(
-          `${file} puts broker ${selected.id} in ${selected.region}, not ${region}. ` +
-            "Remove --region.",
-          exitCodes.usage,
-        );
-      return { network: loaded.network, broker: selected.id, region: selected.region };
-    }
-    if (config !== undefined)
+/** Opens all brokers of the network file. Without a file, `--broker` lists the others. */
+export async function openAdminNetwork(flags: ConnectionFlags): Promise<AdminNetwork> {
+  const { openNetwork } = await import("../admin/shared/network.ts");
+  const loaded = await loadSelectedNetwork(flags);
+  if (!loaded) return connectToBroker(flags, openNetwork);
+  const brokers = loaded.brokers.map(({ id, region }) => ({ broker: id, region }));
+  const first = selectBroker(loaded, flags.broker ?? brokers[0]?.broker);
+  const entry = { ...flags, broker: first.id, ...(!flags.broker && { region: first.region }) };
+  return connectToBroker(entry, async (options) => {
+    const network = await openNetwork({ ...options, brokers });
+    // Local brokers share one process, so one of them shows whether it is running.
+    if (flags.local) await network.open(first.id);
+    return network;
+  });
+}
+
+async function resolveBroker(flags: ConnectionFlags): Promise<BrokerOptions> {
+  const { broker, region } = flags;
+  const loaded = await loadSelectedNetwork(flags);
+  if (loaded) {
+    const selected = selectBroker(loaded, broker);
+    if (region !== undefined && region !== selected.region)
       throw new CliError(
-        `${file} describes network ${loaded.network}, not ${name}. Remove --network or --config.`,
+        `${loaded.file} puts broker ${selected.id} in ${selected.region}, not ${region}. ` +
+          "Remove --region.",
         exitCodes.usage,
       );
+    return { network: loaded.network, broker: selected.id, region: selected.region };
   }
+  const name = getNetworkName(flags);
   if (!name)
     throw new CliError(
       "This directory has no network file. " +
@@ -110,6 +114,27 @@ async function resolveBroker({
     );
   if (!broker) throw new CliError("Pass --broker, or set SPANMQ_BROKER.", exitCodes.usage);
   return { network: name, broker, ...(region !== undefined && { region }) };
+}
+
+/** Returns the network file only if it is needed and describes the requested network. */
+async function loadSelectedNetwork(
+  flags: ConnectionFlags,
+): Promise<(Network & { readonly file: string }) | undefined> {
+  const { config, broker, region } = flags;
+  const name = getNetworkName(flags);
+  const file = config ?? (name && broker && region ? undefined : await findNetworkFile());
+  if (file === undefined) return undefined;
+  const loaded = await loadNetworkFile(file);
+  if (name === undefined || name === loaded.network) return { ...loaded, file };
+  if (config === undefined) return undefined;
+  throw new CliError(
+    `${file} describes network ${loaded.network}, not ${name}. Remove --network or --config.`,
+    exitCodes.usage,
+  );
+}
+
+function getNetworkName({ network, config }: ConnectionFlags): string | undefined {
+  return network ?? (config === undefined ? process.env.SPANMQ_NETWORK || undefined : undefined);
 }
 
 async function createLocalEnvironment(

@@ -1,0 +1,94 @@
+import type { SendOptions } from "../client/index.ts";
+import type { BridgeControl } from "./bridges/control.ts";
+import type {
+  ConsumerInfo,
+  ConsumerQuery,
+  DemandInfo,
+  DestinationPage,
+  DestinationQuery,
+  DurableInfo,
+} from "./types/destinations.ts";
+import type {
+  AdminMessage,
+  BrowseRequest,
+  DeadLetter,
+  DeadLetterRequest,
+  DestinationRef,
+  QueueRef,
+  RedriveRequest,
+  RedriveResult,
+  TailRequest,
+} from "./types/messages.ts";
+import type {
+  BridgeInfo,
+  BrokerFilter,
+  DeadLetterQueue,
+  Depth,
+  LinkStatus,
+  Listing,
+  NetworkStatus,
+} from "./types/status.ts";
+
+export interface StatusOptions extends BrokerFilter {
+  /** How many queues to measure per broker. Known backlogs come first. @default 100 */
+  readonly maxQueues?: number | undefined;
+}
+
+export interface LinkCommandOptions {
+  /** How long to wait for the effect. The command stays queued after that. @default 120000 */
+  readonly timeoutMs?: number | undefined;
+  /** Called whenever the link's state changes. */
+  readonly onProgress?: (link: LinkStatus) => void;
+}
+
+export interface SendRequest extends DestinationRef {
+  readonly body: string | Uint8Array;
+  readonly options?: SendOptions | undefined;
+}
+
+/**
+ * Inspects and operates a network. Results are plain JSON. A listing names the brokers that it
+ * could not read in `unreachable`, and still covers the others. There is nothing to close.
+ */
+export interface Admin {
+  readonly network: string;
+  readonly brokers: readonly { readonly broker: string; readonly region: string }[];
+
+  status(options?: StatusOptions): Promise<NetworkStatus>;
+  /** Reads depths and consumers only for the requested page. */
+  listDestinations(query?: DestinationQuery): Promise<DestinationPage>;
+  /** Lists the remote consumers of one destination that each broker knows about. */
+  listDemand(query: BrokerFilter & { readonly destination: string }): Promise<Listing<DemandInfo>>;
+  listConsumers(query?: ConsumerQuery): Promise<Listing<ConsumerInfo>>;
+  listDurables(query?: ConsumerQuery): Promise<Listing<DurableInfo>>;
+
+  listLinks(query?: BrokerFilter): Promise<Listing<LinkStatus>>;
+  /** Resolves when the link forwards messages. @throws SpanMqError `TIMEOUT` */
+  startLink(link: string, options?: LinkCommandOptions): Promise<LinkStatus>;
+  /** Resolves when the broker no longer routes over the link. @throws SpanMqError `TIMEOUT` */
+  stopLink(link: string, options?: LinkCommandOptions): Promise<LinkStatus>;
+
+  listBridges(query?: BrokerFilter): Promise<Listing<BridgeInfo>>;
+  /** @throws SpanMqError `BRIDGE_NOT_FOUND` */
+  getBridge(name: string): Promise<BridgeControl>;
+
+  /** Sends to a queue or publishes to a topic. */
+  send(request: SendRequest): Promise<{ readonly id: string }>;
+  getDepth(queue: QueueRef): Promise<Depth>;
+  /** Lists waiting messages without consuming them. @throws SpanMqError `BROWSE_UNSAFE` */
+  browse(request: BrowseRequest): Promise<readonly AdminMessage[]>;
+  /** Subscribes to a topic, or browses a queue repeatedly, until the signal aborts. */
+  tail(request: TailRequest): Promise<void>;
+  /** Deletes all messages of a queue, and returns an estimate of their number. */
+  purge(queue: QueueRef): Promise<{ readonly purged: number }>;
+
+  listDeadLetterQueues(query?: BrokerFilter): Promise<Listing<DeadLetterQueue>>;
+  listDeadLetters(request: DeadLetterRequest): Promise<readonly DeadLetter[]>;
+  /** Submits dead letters again. Each is deleted only after its target has accepted it. */
+  redrive(request: RedriveRequest): Promise<RedriveResult>;
+  /** Deletes all messages of one dead-letter queue. */
+  purgeDeadLetters(request: {
+    readonly broker: string;
+    readonly queue: string;
+  }): Promise<{ readonly purged: number }>;
+}

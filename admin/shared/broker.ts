@@ -1,0 +1,49 @@
+import type { SNSClient } from "@aws-sdk/client-sns";
+import type { SQSClient } from "@aws-sdk/client-sqs";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { type AddressResolver, createAddressResolver } from "../../aws/shared/addresses.ts";
+import { createSnsClients, createSqsClients } from "../../aws/shared/clients.ts";
+import type { AwsSetup } from "../../aws/shared/setup.ts";
+import { findBroker } from "../../client/shared/broker-lookup.ts";
+import type { BrokerOptions } from "../../client/shared/options.ts";
+import { readBrokerRecord } from "../../core/broker/state/rows.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { BrokerRecord } from "../../core/model/records.ts";
+import type { StateStore } from "../../core/ports/state.ts";
+
+/** One broker's deployed configuration, state table and SDK clients. */
+export interface AdminBroker {
+  /** What the client's `connect` needs to reach this broker. */
+  readonly options: BrokerOptions;
+  readonly record: BrokerRecord;
+  readonly config: BrokerConfig;
+  readonly addresses: AddressResolver;
+  readonly stateStore: StateStore;
+  readonly setup: AwsSetup;
+  readonly sqs: SQSClient;
+  readonly sns: SNSClient;
+}
+
+export async function openBroker(options: BrokerOptions): Promise<AdminBroker> {
+  const { setup, stateStore, ...record } = await findBroker(options);
+  return {
+    ...describeRecord(record),
+    options,
+    stateStore,
+    setup,
+    sqs: createSqsClients(setup)(setup.region),
+    sns: createSnsClients(setup)(setup.region),
+  };
+}
+
+/** Reads the configuration again, because a deployment may have changed it. Keeps the clients. */
+export async function refreshBroker(broker: AdminBroker): Promise<AdminBroker> {
+  const record = await readBrokerRecord(broker.stateStore);
+  return record ? { ...broker, ...describeRecord(record) } : openBroker(broker.options);
+}
+
+function describeRecord(
+  record: BrokerRecord,
+): Pick<AdminBroker, "record" | "config" | "addresses"> {
+  return { record, config: record.slice, addresses: createAddressResolver(record.slice, sha256) };
+}

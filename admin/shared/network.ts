@@ -1,0 +1,123 @@
+import { requireOptions, SpanMqError } from "../../client/shared/errors.ts";
+import type { AwsOptions } from "../../client/shared/options.ts";
+import { checkInteger } from "../../client/shared/validation.ts";
+import type { BrokerFilter, Listing, UnreachableBroker } from "../types/status.ts";
+import { type AdminBroker, openBroker, refreshBroker } from "./broker.ts";
+
+/** A broker in another account needs its own `credentials`. */
+export interface AdminBrokerOptions extends AwsOptions {
+  readonly broker: string;
+  readonly region: string;
+}
+
+export interface AdminOptions extends AwsOptions {
+  readonly network: string;
+  /** Any one broker, in `region`. It must be reachable, because it lists the others. */
+  readonly broker?: string;
+  /** The brokers to manage, instead of `broker`. None of them has to be reachable. */
+  readonly brokers?: readonly AdminBrokerOptions[];
+  /** A broker whose first response takes longer counts as unreachable. @default 5000 */
+  readonly timeoutMs?: number;
+}
+
+/** Gives the admin operations access to the brokers of a network. */
+export interface AdminNetwork {
+  readonly name: string;
+  readonly brokers: readonly { readonly broker: string; readonly region: string }[];
+  readonly timeoutMs: number;
+  /** Reads the broker's current configuration, or rejects within `timeoutMs`. */
+  open(broker: string): Promise<AdminBroker>;
+}
+
+/** A broker that has responded once gets this many times `timeoutMs` for the rest of a listing. */
+const listingTimeoutFactor = 3;
+
+export async function openNetwork(options: AdminOptions): Promise<AdminNetwork> {
+  requireOptions("connectAdmin", options);
+  const { broker = "", brokers, timeoutMs = 5_000, ...shared } = options;
+  checkInteger("timeoutMs", timeoutMs, 1, 600_000);
+  const opened = new Map<string, AdminBroker>();
+  const locations = brokers?.length ? brokers : await discoverBrokers();
+
+  async function discoverBrokers(): Promise<readonly AdminBrokerOptions[]> {
+    const { config } = await withTimeout(
+      openBroker({ ...shared, broker }),
+      timeoutMs,
+      `broker ${broker}`,
+    );
+    return config.brokers.map(({ id, region }) => ({ broker: id, region }));
+  }
+
+  async function open(name: string): Promise<AdminBroker> {
+    const known = opened.get(name);
+    const opening = known
+      ? refreshBroker(known)
+      : openBroker({ ...shared, ...findLocation(locations, name) });
+    // A response that comes too late still prepares the next call.
+    const remembered = opening.then((current) => {
+      opened.set(name, current);
+      return current;
+    });
+    return withTimeout(remembered, timeoutMs, `broker ${name}`);
+  }
+
+  return {
+    name: options.network,
+    brokers: locations.map((location) => ({ broker: location.broker, region: location.region })),
+    timeoutMs,
+    open,
+  };
+}
+
+/** Reads the brokers in parallel. One that fails or is too slow does not affect the others. */
+export async function readBrokers<T>(
+  network: AdminNetwork,
+  { broker: only }: BrokerFilter,
+  read: (broker: AdminBroker) => Promise<readonly T[]>,
+): Promise<Listing<T>> {
+  const locations = only === undefined ? network.brokers : [findLocation(network.brokers, only)];
+  const unreachable: UnreachableBroker[] = [];
+  const results = await Promise.all(
+    locations.map(async ({ broker, region }) => {
+      try {
+        const reading = read(await network.open(broker));
+        return await withTimeout(
+          reading,
+          network.timeoutMs * listingTimeoutFactor,
+          `broker ${broker}`,
+        );
+      } catch (error) {
+        unreachable.push({ broker, region, error: getErrorText(error) });
+        return [];
+      }
+    }),
+  );
+  return {
+    items: results.flat(),
+    unreachable: unreachable.sort((a, b) => a.broker.localeCompare(b.broker)),
+  };
+}
+
+export function withTimeout<T>(work: Promise<T>, timeoutMs: number, subject: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const text = `${subject} did not respond within ${timeoutMs / 1_000} s`;
+    const timer = setTimeout(
+      () => reject(new SpanMqError(text, { code: "BROKER_UNAVAILABLE" })),
+      timeoutMs,
+    );
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+export function getErrorText(error: unknown): string {
+  return error instanceof Error ? error.message || error.name : String(error);
+}
+
+function findLocation(locations: readonly AdminBrokerOptions[], name: string): AdminBrokerOptions {
+  const location = locations.find(({ broker }) => broker === name);
+  if (location) return location;
+  const names = locations.map(({ broker }) => broker).join(", ");
+  throw new SpanMqError(`the network has no broker ${name}: use one of ${names}`, {
+    code: "INVALID_ARGUMENT",
+  });
+}

@@ -1,0 +1,98 @@
+import type { BrokerFilter, Depth, Listing } from "./status.ts";
+
+export interface DestinationQuery extends BrokerFilter {
+  /** Part of a name, in any letter case, or a pattern such as `orders.>`. */
+  readonly filter?: string | undefined;
+  readonly kind?: "queue" | "topic" | undefined;
+  /** @default 0 */
+  readonly offset?: number | undefined;
+  /** 1 to 1000. @default 50 */
+  readonly limit?: number | undefined;
+}
+
+/** One item per destination and broker, sorted by both. */
+export interface DestinationPage extends Listing<DestinationInfo> {
+  /** How many items match, on all pages. */
+  readonly total: number;
+  /** Absent on the last page. */
+  readonly nextOffset?: number;
+}
+
+export interface DestinationInfo {
+  readonly broker: string;
+  /** Such as `queue://orders.new`. */
+  readonly destination: string;
+  readonly kind: "queue" | "topic";
+  /** Declared in the network file, created on first use, or an existing resource named by ARN. */
+  readonly origin: "declared" | "auto" | "existing";
+  readonly physicalName: string;
+  readonly arn: string;
+  /** Queues only. */
+  readonly url?: string;
+  /** Queues only. Absent if it could not be read; `error` then says why. */
+  readonly depth?: Depth;
+  readonly error?: string;
+  /** The number of consumers at this broker. */
+  readonly consumers: number;
+  /** The links that the broker's routing table forwards this destination over. */
+  readonly forwardsOver: readonly string[];
+}
+
+/** Consumers that `broker` has learned about over one of its links. */
+export interface DemandInfo {
+  readonly broker: string;
+  readonly link: string;
+  /** The name or pattern that the consumers asked for. */
+  readonly destination: string;
+  /** The broker that the consumers are connected to. */
+  readonly origin: string;
+  /** The brokers that the demand has passed through, origin first. */
+  readonly path: readonly string[];
+  readonly consumers: number;
+  readonly priority: number;
+  readonly selectors?: readonly string[];
+  readonly durable: boolean;
+  /** Whether the broker's routing table uses the link for this destination. */
+  readonly forwarding: boolean;
+}
+
+export interface ConsumerQuery extends BrokerFilter {
+  /** A name or pattern. @default every destination */
+  readonly destination?: string | undefined;
+}
+
+export interface ConsumerInfo {
+  readonly broker: string;
+  readonly id: string;
+  readonly destination: string;
+  /** `sns` and `lambda` are subscriptions and event sources that the broker discovered. */
+  readonly kind: "client" | "declared" | "sns" | "lambda";
+  readonly count: number;
+  readonly priority: number;
+  readonly selector?: string;
+  readonly exclusive?: boolean;
+  /** `clientID:subscriptionName`. */
+  readonly durable?: string;
+  /** Why the broker rejected the consumer. */
+  readonly rejected?: string;
+  /** Set while a client's handler keeps failing on a message. */
+  readonly failing?: {
+    readonly messageId: string;
+    readonly deliveryCount: number;
+    readonly error: string;
+    /** Whether a redelivery policy will dead-letter the message. */
+    readonly hasLimit: boolean;
+  };
+}
+
+export interface DurableInfo {
+  readonly broker: string;
+  readonly clientID: string;
+  readonly subscriptionName: string;
+  readonly destination: string;
+  readonly selector?: string;
+  readonly state: "online" | "offline" | "declared" | "removing";
+  /** Absent for a declared subscription whose queue SpanMQ does not own. */
+  readonly url?: string;
+  readonly depth?: Depth;
+}

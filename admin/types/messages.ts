@@ -1,0 +1,86 @@
+import type { ReceivedMessage } from "../../client/consumer/message.ts";
+
+/** A message as plain JSON. Its content is untrusted: always display it as text. */
+export interface AdminMessage extends Omit<ReceivedMessage, "text" | "bytes" | "properties"> {
+  /** The body, if it is valid UTF-8. */
+  readonly text?: string;
+  /** The body, if it is not. */
+  readonly base64?: string;
+  /** Longs, NaN and infinities are strings. */
+  readonly properties: Readonly<Record<string, boolean | number | string | null>>;
+}
+
+export interface DestinationRef {
+  readonly broker: string;
+  /** `queue://NAME` or `topic://NAME`. A bare name is a queue. */
+  readonly destination: string;
+}
+
+export interface QueueRef extends DestinationRef {
+  /** For a topic: the durable subscription to use, as `clientID:subscriptionName`. */
+  readonly subscription?: string | undefined;
+}
+
+export interface BrowseRequest extends QueueRef {
+  readonly selector?: string | undefined;
+  /** The most messages to return, from 1 to 1000. @default 20 */
+  readonly limit?: number | undefined;
+}
+
+export interface TailRequest extends DestinationRef {
+  readonly selector?: string | undefined;
+  /** Ends the tail. */
+  readonly signal: AbortSignal;
+  readonly onMessage: (message: AdminMessage) => void | Promise<void>;
+  readonly onReady?: () => void;
+}
+
+export interface DeadLetterRequest {
+  readonly broker: string;
+  /** The `queue` of a listed dead-letter queue, or an SQS ARN. @default all that hold messages */
+  readonly queue?: string | undefined;
+  /** Only the dead letters with these ids. */
+  readonly ids?: readonly string[] | undefined;
+  readonly reason?: string | undefined;
+  /** Only the dead letters whose original destination matches this name or pattern. */
+  readonly destination?: string | undefined;
+  /** @default 20 for a listing, and no limit for a redrive */
+  readonly limit?: number | undefined;
+  /** Stops after the current batch. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface DeadLetter {
+  readonly broker: string;
+  readonly queue: string;
+  /** The message's id, or its SQS id if it cannot be decoded. */
+  readonly id: string;
+  /** Such as `expired` or `redelivery-limit`. `receive-limit` if SQS moved the message. */
+  readonly reason: string;
+  readonly explanation?: string;
+  readonly originalDestination?: string;
+  readonly subscription?: string;
+  /** The SQS `SentTimestamp`. */
+  readonly sentAt: number;
+  /** The ARN of the queue that a redrive sends it to. Absent if a redrive needs `to`. */
+  readonly redriveTo?: string;
+  /** Absent if the message cannot be decoded. */
+  readonly message?: AdminMessage;
+  /** The SQS body and attributes. */
+  readonly body: string;
+  readonly attributes: Readonly<Record<string, { readonly type: string; readonly value: string }>>;
+}
+
+export interface RedriveRequest extends DeadLetterRequest {
+  /** A destination, or the ARN of an SQS queue. @default where each message came from */
+  readonly to?: string | undefined;
+  readonly onProgress?: (progress: RedriveResult) => void;
+}
+
+export interface RedriveResult {
+  readonly redriven: number;
+  /** Selected messages that are still in the dead-letter queue. */
+  readonly failed: readonly { readonly id: string; readonly error: string }[];
+  /** False if the redrive was aborted, or could not reach every message. */
+  readonly complete: boolean;
+}

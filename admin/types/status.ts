@@ -1,0 +1,122 @@
+// Results are plain JSON. Times are milliseconds since the epoch, and message counts are estimates.
+import type { BridgeStatus } from "../../core/jms-bridge/management/commands.ts";
+import type { LinkState } from "../../core/link/link.ts";
+
+/** A broker that could not be read. The result covers the other brokers. */
+export interface UnreachableBroker {
+  readonly broker: string;
+  readonly region: string;
+  readonly error: string;
+}
+
+export interface Listing<T> {
+  readonly items: readonly T[];
+  readonly unreachable: readonly UnreachableBroker[];
+}
+
+export interface BrokerFilter {
+  /** @default every broker */
+  readonly broker?: string | undefined;
+}
+
+export interface Depth {
+  /** Messages that a consumer could receive now. */
+  readonly waiting: number;
+  /** Messages that are being handled, or are hidden until their redelivery. */
+  readonly inFlight: number;
+  readonly delayed: number;
+}
+
+export interface NetworkStatus {
+  readonly network: string;
+  readonly checkedAt: number;
+  /** True if no problem is an error. */
+  readonly healthy: boolean;
+  readonly problems: readonly Problem[];
+  readonly brokers: readonly BrokerStatus[];
+  readonly unreachable: readonly UnreachableBroker[];
+  readonly links: readonly LinkStatus[];
+  readonly bridges: readonly BridgeInfo[];
+  /** Queues that hold messages, largest first. */
+  readonly backlogs: readonly Backlog[];
+  /** Dead-letter queues that hold messages. */
+  readonly deadLetters: readonly DeadLetterQueue[];
+}
+
+export interface Problem {
+  readonly severity: "error" | "warning";
+  readonly kind: "broker" | "link" | "bridge" | "handler" | "backlog" | "dead-letters";
+  readonly broker: string;
+  readonly message: string;
+  /** The arguments of the `spanmq` command to run next, without connection flags. */
+  readonly command: readonly string[];
+}
+
+export interface BrokerStatus {
+  readonly broker: string;
+  readonly region: string;
+  readonly state: "running" | "closing";
+  readonly deployedAt: number;
+  readonly destinations: number;
+  readonly connections: number;
+  /** Messages that producers have sent and the broker has not routed yet. */
+  readonly unrouted: number;
+  /** How many queues `maxQueues` left out. */
+  readonly unreadQueues: number;
+}
+
+export interface LinkStatus {
+  readonly link: string;
+  readonly from: string;
+  readonly to: string;
+  /** `unknown` if the sending broker is unreachable. */
+  readonly state: LinkState | "unknown";
+  readonly stoppedBy?: "command" | "autoStart" | "removal";
+  /** The round-trip time of the last answered probe. */
+  readonly lagMs?: number;
+  readonly answeredAt?: number;
+  /** Messages that wait at the sending broker for this link. */
+  readonly undelivered?: number;
+  /** Messages that have crossed and that the receiving broker has not routed yet. */
+  readonly inbound?: number;
+}
+
+export interface BridgeInfo {
+  readonly name: string;
+  /** The broker that runs the bridge. */
+  readonly broker: string;
+  readonly source: BridgeEndInfo;
+  readonly target: BridgeEndInfo;
+  /** Absent if the bridge did not respond. `error` then says why. */
+  readonly status?: BridgeStatus;
+  readonly error?: string;
+}
+
+export interface BridgeEndInfo {
+  /** Absent for an end outside the network. */
+  readonly broker?: string;
+  readonly address: string;
+}
+
+export interface Backlog {
+  readonly broker: string;
+  readonly destination: string;
+  /** Set for a queue that belongs to one consumer or durable subscription. */
+  readonly consumer?: string;
+  readonly depth: Depth;
+}
+
+export interface DeadLetterQueue {
+  readonly broker: string;
+  /** `queue://NAME`, `system`, `system.fifo`, or the name of a consumer's own SQS queue. */
+  readonly queue: string;
+  /**
+   * - `destination`: `ActiveMQ.DLQ`, or another queue of a `deadLetterStrategy`.
+   * - `system`: messages that the broker or a bridge could not process.
+   * - `consumer`: the target of an SQS redrive policy that you set.
+   */
+  readonly kind: "destination" | "system" | "consumer";
+  readonly arn: string;
+  readonly url: string;
+  readonly messages: number;
+}
