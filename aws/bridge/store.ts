@@ -1,4 +1,5 @@
 import { randomInt } from "node:crypto";
+import { setTimeout as wait } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
   type AttributeValue,
@@ -13,7 +14,7 @@ import {
   type BridgeStore,
   initialRecord,
 } from "../../core/jms-bridge/management/record.ts";
-import { type BridgeCounters, zeroCounters } from "../../core/jms-bridge/state.ts";
+import { type BridgeCounters, getStateName, zeroCounters } from "../../core/jms-bridge/state.ts";
 
 export interface BridgeStoreOptions {
   readonly dynamo: DynamoDBClient;
@@ -25,13 +26,30 @@ export interface BridgeStoreOptions {
 
 /** DynamoDB allows 1,000 writes per second to one row, and every batch makes one. */
 const counterRows = 8;
+/** How long a busy function goes without reading the state. A stop takes this long. */
+const recentMs = 1_000;
 const maxWriteAttempts = 10;
 
 /** Stores a deployed JMS bridge's state and counters. */
 export function createBridgeStore(options: BridgeStoreOptions): BridgeStore {
+  let recent: { readonly record: BridgeRecord; readonly readAt: number } | undefined;
+
+  async function read(): Promise<BridgeRecord> {
+    const readAt = Date.now();
+    const { record } = await readRecord(options);
+    recent = getStateName(record.state) === "running" ? { record, readAt } : undefined;
+    return record;
+  }
+
   return {
-    read: async () => (await readRecord(options)).record,
-    update: (change) => updateRecord(options, change),
+    read,
+    readRecent: async () =>
+      recent && Date.now() - recent.readAt < recentMs ? recent.record : read(),
+    waitForReaders: () => wait(recentMs),
+    update: (change) =>
+      updateRecord(options, change).finally(() => {
+        recent = undefined;
+      }),
     addCounts: (counts) => addCounts(options, counts).catch(options.onCountsLost),
     readCounters: () => readCounters(options),
   };

@@ -58,7 +58,7 @@ export async function transferBatch(
   let retryRequested: Promise<void> | undefined;
   const batch: Batch = {
     ports,
-    stored: await ports.store.read(),
+    stored: await ports.store.readRecent(),
     now,
     isFifo: records.some(({ group }) => group !== undefined),
     targetResults: [],

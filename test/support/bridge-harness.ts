@@ -38,6 +38,8 @@ export type TargetBehaviour =
 export interface BridgeHarnessOptions extends Partial<JmsBridge> {
   /** Receives before the source queue dead-letters a message. @default 1 */
   readonly maxReceiveCount?: number;
+  /** Makes the source a FIFO queue, which is named `source.fifo`. */
+  readonly fifo?: boolean;
   readonly source?: ConsumedContext;
   /** Makes the target a topic with these queues subscribed. @default - the target is a queue */
   readonly subscribers?: readonly string[];
@@ -64,10 +66,12 @@ export function createBridgeHarness({
   maxReceiveCount = 1,
   source = plainSource,
   subscribers,
+  fifo = false,
   disturbance = noDisturbance,
   wrapInvocation = (ports) => ports,
   ...options
 }: BridgeHarnessOptions = {}) {
+  const sourceName = fifo ? "source.fifo" : "source";
   const world = {
     now: 1_000_000,
     /** Whether the source's event source mapping is enabled. */
@@ -83,7 +87,7 @@ export function createBridgeHarness({
   };
   const queues = createMemoryQueues(() => world.now, createIdSequence("id"));
   for (const name of [
-    "source",
+    sourceName,
     "target",
     "undelivered",
     "dead-letters",
@@ -144,7 +148,7 @@ export function createBridgeHarness({
     },
     store: createMemoryStore(),
     queueInfo: {
-      countWaiting: async () => queues.peek("source").length,
+      countWaiting: async () => queues.peek(sourceName).length,
       countParked: async () => queues.peek("undelivered").length,
       readMaxReceiveCount: async () => maxReceiveCount,
     },
@@ -171,7 +175,7 @@ export function createBridgeHarness({
             : undefined;
         }),
     },
-    sourceQueue: createDeleter("source"),
+    sourceQueue: createDeleter(sourceName),
     parked: {
       ...createDeleter("undelivered"),
       receive: (maxMessages) =>
@@ -210,17 +214,17 @@ export function createBridgeHarness({
 
   /** Processes one batch as Lambda would. After a crash, it waits for its visibility timeout. */
   const poll = async (maxMessages?: number): Promise<void> => {
-    if (!world.isOn || !queues.depth("source")?.visible) return;
+    if (!world.isOn || !queues.depth(sourceName)?.visible) return;
     const received =
-      queues.receive("source", maxMessages ?? disturbance.batchSize(), visibilityMs) ?? [];
+      queues.receive(sourceName, maxMessages ?? disturbance.batchSize(), visibilityMs) ?? [];
     const records = received.filter((record) => {
       if (record.receiveCount <= maxReceiveCount) return true;
-      queues.remove("source", record.receipt);
+      queues.remove(sourceName, record.receipt);
       queues.send("source-dlq", record);
       return false;
     });
     if (records.length === 0) return;
-    disturbance.received(queues, "source", records, "door");
+    disturbance.received(queues, sourceName, records, "door");
     const invoke = () =>
       transferBatch(
         wrapInvocation(ports),
@@ -232,7 +236,7 @@ export function createBridgeHarness({
     );
     for (const result of handled) if (result !== "crashed") applyOutcomes(records, result);
     if (handled.every((result) => result === "crashed"))
-      disturbance.died(queues, "source", records);
+      disturbance.died(queues, sourceName, records);
   };
 
   const applyOutcomes = (
@@ -243,8 +247,8 @@ export function createBridgeHarness({
     for (const [index, record] of records.entries()) {
       const retrySeconds = result[index]?.again;
       if (retrySeconds !== undefined)
-        queues.changeVisibility("source", record.receipt, retrySeconds);
-      else if (disturbance.deletes(record, "door")) queues.remove("source", record.receipt);
+        queues.changeVisibility(sourceName, record.receipt, retrySeconds);
+      else if (disturbance.deletes(record, "door")) queues.remove(sourceName, record.receipt);
     }
   };
 
@@ -272,7 +276,7 @@ export function createBridgeHarness({
 
   /** Lists the non-empty queues, other than the target. */
   const left = (): readonly string[] =>
-    ["source", "source-dlq", "undelivered", "dead-letters", "orders"].filter(
+    [sourceName, "source-dlq", "undelivered", "dead-letters", "orders"].filter(
       (queue) => bodies(queue).length > 0,
     );
 
@@ -303,7 +307,7 @@ export function createBridgeHarness({
     manage: (command: ManagementRequest["command"]) =>
       manageBridge(ports, { command }, () => world.now),
     send: (body: string, attributes: WireMessage["attributes"] = {}) =>
-      void queues.send("source", { body, attributes }),
+      void queues.send(sourceName, { body, attributes }),
   };
 }
 
@@ -312,6 +316,8 @@ function createMemoryStore(): BridgeStore {
   const totals = { ...zeroCounters };
   return {
     read: async () => record,
+    readRecent: async () => record,
+    waitForReaders: async () => {},
     update: async (change) => {
       record = change(record);
       return record;

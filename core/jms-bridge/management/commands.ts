@@ -57,6 +57,7 @@ export async function manageBridge(
     await retryQueue.send({ attempt: newAttempt() }, getSecondsUntilAllVisible(ports));
     await store.update((record) => withState(record, applyCommand(record.state, command), clock()));
     await retryQueue.send({ attempt: newAttempt() }, 0);
+    if (command === "stop" || command === "pause") await store.waitForReaders();
   }
   return readStatus(ports);
 }

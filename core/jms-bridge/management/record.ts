@@ -24,6 +24,10 @@ export const initialRecord: BridgeRecord = { state: runningState, stops: [] };
 export interface BridgeStore {
   /** A strongly consistent read. Returns `initialRecord` if nothing is stored. */
   read(): Promise<BridgeRecord>;
+  /** Like `read`, but reuses a recent result in which the bridge was running. */
+  readRecent(): Promise<BridgeRecord>;
+  /** Resolves when no `readRecent`, in any process, can return a record from before this call. */
+  waitForReaders(): Promise<void>;
   /** Applies `change` atomically, and calls it again after a concurrent write. */
   update(change: (record: BridgeRecord) => BridgeRecord): Promise<BridgeRecord>;
   /** Never throws, because a failure here must not redeliver messages that were sent. */

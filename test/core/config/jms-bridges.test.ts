@@ -214,3 +214,38 @@ describe("reports each bridge error in one line", () => {
     ]);
   });
 });
+
+describe("the options of a JMS bridge", () => {
+  const roleArn = "arn:aws:iam::123456789012:role/writer";
+  const selecting = { source: { arn }, selector: "a = 1" };
+
+  test.for<[object, RegExp]>([
+    [{ selector: "a =" }, /selector.*at column/],
+    [selecting, /selector.*needs `unmatched`/],
+    [{ ...selecting, unmatched: "keep" }, /unmatched.*"dead-letter", "discard" or/],
+    [{ ...selecting, unmatched: { arn: "rest" } }, /unmatched.*SQS queue/],
+    [{ ...selecting, unmatched: { arn } }, /unmatched.*loop forever/],
+    [{ selector: "a = 1", unmatched: "discard" }, /unmatched.*plain SQS queue/],
+    [{ durable: false }, /durable.*topic source/],
+    [{ maxRetries: -2 }, /maxRetries.*-1 for no limit/],
+    [{ maxRetries: 1, failureRetryInterval: -1 }, /maxRetries.*other than -1/],
+    [{ source: { arn, roleArn } }, /source.roleArn.*resource policy/],
+    [{ target: { ...topic, roleArn } }, /target.roleArn.*only with `arn`/],
+    [{ target: { arn, externalId: "shop" } }, /externalId.*needs `roleArn`/],
+    [{ target: { arn, encryptionKey: "alias/shop" } }, /encryptionKey.*ARN of a KMS key/],
+    [{ paused: true }, /spanmq bridge pause/],
+  ])("rejects %j", ([bridge, says]) => {
+    expect(listFaults(aBridge(bridge))).toEqual([expect.stringMatching(says)]);
+  });
+
+  test("J13 accepts an empty selector, explicit defaults and an interval of -1", () => {
+    const defaults = { selector: "", maxRetries: -1, durable: true, removed: false };
+    expect(parseBridge(defaults)).toStrictEqual(parseBridge());
+    expect(parseBridge({ failureRetryInterval: -1 })?.maxRetries).toBe(0);
+  });
+
+  test("a removed bridge keeps its source but no longer attracts messages", () => {
+    const config = getBrokerConfig(parseValidNetwork(aBridge({ removed: true })), brokerId("us"));
+    expect(config).toMatchObject({ queues: ["orders"], consumers: [] });
+  });
+});
