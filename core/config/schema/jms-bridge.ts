@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { ObjectDescription } from "./concept.ts";
 import { destinationSchema, validateDestination } from "./destination-text.ts";
-import { selectorSchema } from "./selector-text.ts";
+import { validateSelector } from "./selector-text.ts";
 import { booleanSchema, integerSchema, patternSchema } from "./values.ts";
 
 const nameRule = "must be a name of letters, digits, '_' and '-', up to 40 characters";
@@ -25,6 +25,14 @@ export const externalIdSchema = patternSchema(
   "must be 2 to 256 letters, digits or characters of _+=,.@:/-",
   /^[\w+=,.@:/-]{2,256}$/,
 );
+
+/** As in JMS, an empty selector is the same as none. */
+const bridgeSelectorSchema = z
+  .string("must be a selector such as region = 'eu' AND amount > 1000")
+  .superRefine((text, context) => {
+    const error = text.trim() === "" ? undefined : validateSelector(text);
+    if (error !== undefined) context.addIssue(error);
+  });
 
 const unmatchedQueueSchema = z.strictObject({
   arn: patternSchema(
@@ -113,9 +121,12 @@ export const jmsBridgeSchema = z.strictObject(
     )
       .default(-1)
       .describe("Failed retries before the bridge enters the `failed` state. -1 means no limit."),
-    selector: selectorSchema().optional().describe("Bridge only the messages that match."),
+    selector: bridgeSelectorSchema.optional().describe("Bridge only the messages that match."),
     unmatched: z
-      .union([z.enum(["dead-letter", "discard"]), unmatchedQueueSchema], unmatchedRule)
+      .union(
+        [z.enum(["dead-letter", "discard"], unmatchedRule), unmatchedQueueSchema],
+        unmatchedRule,
+      )
       .optional()
       .describe(
         "Where the other messages go. Required with a `selector` on a queue given by `arn`.",
