@@ -4,6 +4,7 @@ import { ListSubscriptionsByTopicCommand, PublishCommand } from "@aws-sdk/client
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { parse } from "jsonc-parser";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { connectBridges } from "../../admin/index.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
@@ -27,8 +28,18 @@ const example: NetworkInput = parse(
   { allowTrailingComma: true },
 );
 
+const bridge = {
+  name: "archive",
+  source: { broker: "us", destination: "queue://archive.in" },
+  target: { broker: "eu", destination: "queue://archive.out" },
+  qualityOfServiceMode: "ONCE_AND_ONLY_ONCE",
+} as const;
+example.jmsBridges = [bridge];
+
 /** The example plus one connector, one destination and the connectors that the scenes need. */
 const extended = structuredClone(example);
+// The changed setting makes the second deployment update the bridge's function.
+extended.jmsBridges = [{ ...bridge, addMessageIDInHeader: true }];
 extended.brokers.us?.networkConnectors?.push(
   { name: "invoices", to: "eu", dynamicallyIncludedDestinations: ["queue://invoices.>"] },
   ...connectorsTo("eu"),
@@ -120,6 +131,10 @@ describe("the example deployed by the CDK, with each function in its own process
     const { Payload } = await lambda.send(invoke);
     return JSON.parse(Payload?.transformToString() ?? "{}").errorMessage;
   };
+  const openBridge = async () => {
+    const env = cloud.environmentFor(regions.us);
+    return (await connectBridges({ network: "orders", broker: "us", env })).get(bridge.name);
+  };
   const destroy = (broker: BrokerName) => cloud.destroy(assembly, `spanmq-orders-${broker}`);
   const listAllResources = async () => [
     ...(await listDeployedResources(cloud, "orders", regions.us)),
@@ -135,12 +150,28 @@ describe("the example deployed by the CDK, with each function in its own process
     );
   });
 
+  test("moves a message over a JMS bridge, and stops the bridge", async () => {
+    await sendToUs("queue://archive.in", ["first"]);
+    expect(await receiveFrom("eu", "archive.out", 1)).toEqual(["first"]);
+    expect(await (await openBridge()).stop()).toMatchObject({ state: "stopped" });
+  });
+
   test("adds a connector and a destination in a second deployment", async () => {
     assembly = await cloud.deploy(extended);
     await sendToUs("queue://invoices.paid", createBodies("invoice", 10));
     expect((await receiveFrom("eu", "invoices.paid", 10)).toSorted()).toEqual(
       createBodies("invoice", 10).toSorted(),
     );
+  });
+
+  test("keeps the bridge's state and counters across the deployment, and starts it", async () => {
+    const archive = await openBridge();
+    await sendToUs("queue://archive.in", ["second"]);
+    await expect
+      .poll(archive.status, { timeout: timeoutMs, interval: 500 })
+      .toMatchObject({ state: "stopped", waiting: 1, counters: { messageCount: 1 } });
+    await archive.start();
+    expect(await receiveFrom("eu", "archive.out", 1)).toEqual(["second"]);
   });
 
   test("passes the same two-broker scenes as the local runtime", async () => {
