@@ -9,6 +9,7 @@ import { parseOptions } from "../parse-options.ts";
 import { AmqpConnection } from "./connection.ts";
 import { loadLogin, loadTlsOptions } from "./credentials.ts";
 import { type AmqpOptions, amqpOptionsSchema, parseBrokerUrl } from "./options.ts";
+import { Quarantine } from "./quarantine.ts";
 import { openSource } from "./source.ts";
 import { openTarget } from "./target.ts";
 
@@ -42,13 +43,13 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
  */
 export function amqpTarget(options: AmqpOptions): TargetProvider {
   const endpoint = parseEndpoint(options);
-  const sizeLimit = { maxBytes: endpoint.maxMessageBytes ?? Number.POSITIVE_INFINITY };
+  const quarantine = new Quarantine();
   return {
     address: endpoint.address,
     kind: endpoint.kind,
     connect: (context) =>
       connect(endpoint, context, undefined, (connection) =>
-        openTarget(connection, endpoint.destination, sizeLimit),
+        openTarget(connection, endpoint.destination, quarantine, endpoint.maxMessageBytes),
       ),
   };
 }

@@ -5,20 +5,16 @@ import type { TargetConnection, TargetResult } from "../../core/jms-bridge/runne
 import { encodeMessage } from "./codec/encode.ts";
 import type { AmqpConnection } from "./connection.ts";
 import { describeFailure, type Failure } from "./errors.ts";
+import type { Fingerprint, Quarantine } from "./quarantine.ts";
 
 /** How long a broker must keep rejecting a message without a known cause before it is given up. */
 const unexplainedRejectionMs = 10_000;
-const tooLargePattern = /message-size-exceeded|too (large|big)|(bigger|larger) than/i;
-
-/** Shared by all connections of one target. */
-interface SizeLimit {
-  maxBytes: number;
-}
 
 export async function openTarget(
   connection: AmqpConnection,
   destination: Destination,
-  sizeLimit: SizeLimit,
+  quarantine: Quarantine,
+  maxMessageBytes = Number.POSITIVE_INFINITY,
 ): Promise<TargetConnection> {
   const sender = connection.openSession().open_sender({
     // Without the capability, Artemis creates an unknown address as a topic and drops its messages.
@@ -28,12 +24,13 @@ export async function openTarget(
   await connection.waitForEvent(sender, "sender_open");
   // A broker refuses a link by attaching it without a target. The reason follows.
   if (!sender.target) await connection.waitForFailure();
-  return new AmqpTarget(connection, sender, destination, sizeLimit);
+  const maxBytes = Math.min(maxMessageBytes, Number(sender.max_message_size) || maxMessageBytes);
+  return new AmqpTarget(connection, sender, destination, quarantine, maxBytes);
 }
 
 interface PendingSend {
   readonly id: string;
-  readonly size: number;
+  readonly fingerprint: Fingerprint;
   resolve(result: TargetResult): void;
 }
 
@@ -43,24 +40,30 @@ class AmqpTarget implements TargetConnection {
   readonly #connection: AmqpConnection;
   readonly #sender: Sender;
   readonly #destination: Destination;
+  readonly #quarantine: Quarantine;
   readonly #maxBytes: number;
   readonly #pending = new Map<Delivery, PendingSend>();
   readonly #firstRejectedAt = new Map<string, number>();
+  /** The last of the sends that wait for the one before them. */
+  #lastSingleSend: Promise<void> | undefined;
 
   constructor(
     connection: AmqpConnection,
     sender: Sender,
     destination: Destination,
-    sizeLimit: SizeLimit,
+    quarantine: Quarantine,
+    maxBytes: number,
   ) {
     this.deduplicates = connection.isArtemis;
     this.#connection = connection;
     this.#sender = sender;
     this.#destination = destination;
-    const announcedBytes = Number(sender.max_message_size) || Number.POSITIVE_INFINITY;
-    this.#maxBytes = Math.min(sizeLimit.maxBytes, announcedBytes);
-    connection.onFailure(({ message }) => {
-      if (tooLargePattern.test(message)) this.#lowerSizeLimit(sizeLimit);
+    this.#quarantine = quarantine;
+    this.#maxBytes = maxBytes;
+    connection.onFailure((error) => {
+      const result = classifyRejection({ message: error.message });
+      const unanswered = [...this.#pending.values()].map(({ fingerprint }) => fingerprint);
+      if (result?.status === "rejected") quarantine.recordDisconnect(unanswered, result);
     });
     this.#onOutcome("accepted", () => ({ status: "accepted" }));
     this.#onOutcome("rejected", (id, error) => classifyRejection(error) ?? this.#retry(id, error));
@@ -69,7 +72,7 @@ class AmqpTarget implements TargetConnection {
   }
 
   send(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]> {
-    return Promise.all(messages.map((message) => this.#sendMessage(message)));
+    return Promise.all(messages.map((message) => this.#sendInTurn(message)));
   }
 
   /**
@@ -84,6 +87,19 @@ class AmqpTarget implements TargetConnection {
     return this.#connection.close();
   }
 
+  async #sendInTurn(message: TargetMessage): Promise<TargetResult> {
+    if (!this.#quarantine.sendsSingly && !this.#lastSingleSend) return this.#sendMessage(message);
+    const previous = this.#lastSingleSend;
+    // The extra object keeps this promise from waiting for the broker's answer.
+    const turn = Promise.resolve(previous).then(() => ({ result: this.#sendMessage(message) }));
+    const finished = turn.then(async ({ result }) => {
+      if (this.#quarantine.sendsSingly) await result;
+      if (this.#lastSingleSend === finished) this.#lastSingleSend = undefined;
+    });
+    this.#lastSingleSend = finished;
+    return (await turn).result;
+  }
+
   #sendMessage(message: TargetMessage): TargetResult | Promise<TargetResult> {
     let bytes: Buffer;
     try {
@@ -93,14 +109,17 @@ class AmqpTarget implements TargetConnection {
       return { status: "rejected", reason: "target-refused", detail };
     }
     if (bytes.length > this.#maxBytes) {
-      const detail = `The message has ${bytes.length} bytes. The limit is at most ${this.#maxBytes}.`;
+      const detail = `The message has ${bytes.length} bytes. The limit is ${this.#maxBytes}.`;
       return { status: "rejected", reason: "too-large", detail };
     }
+    const fingerprint = { size: bytes.length, body: message.body };
+    const rejection = this.#quarantine.findRejection(fingerprint);
+    if (rejection) return rejection;
     // rhea queues the message, in order, until the broker grants credit.
     return this.#connection
       .wait<TargetResult>((resolve) => {
         const delivery = this.#sender.send(bytes, undefined, 0);
-        this.#pending.set(delivery, { id: message.id, size: bytes.length, resolve });
+        this.#pending.set(delivery, { id: message.id, fingerprint, resolve });
       })
       .catch((error: Error) => ({ status: "failed", detail: error.message }));
   }
@@ -110,19 +129,11 @@ class AmqpTarget implements TargetConnection {
       const pending = this.#pending.get(delivery);
       if (!pending) return;
       this.#pending.delete(delivery);
+      this.#quarantine.recordAnswer();
       const result = toResult(pending.id, delivery.remote_state?.error ?? {});
       if (result.status !== "full") this.#firstRejectedAt.delete(pending.id);
       pending.resolve(result);
     });
-  }
-
-  /**
-   * Some brokers disconnect when a message is too large. The largest unanswered message is then
-   * certainly over their limit, so the next connection rejects it instead of sending it again.
-   */
-  #lowerSizeLimit(sizeLimit: SizeLimit): void {
-    const sizes = [...this.#pending.values()].map(({ size }) => size);
-    if (sizes.length > 0) sizeLimit.maxBytes = Math.max(...sizes) - 1;
   }
 
   /** A broker that is shutting down rejects good messages too, but then it disconnects. */
@@ -139,7 +150,7 @@ class AmqpTarget implements TargetConnection {
 /** Both brokers use the condition `failed` for most causes, so the description counts too. */
 function classifyRejection(error: Failure): TargetResult | undefined {
   const detail = describeFailure(error);
-  if (tooLargePattern.test(detail)) {
+  if (/message-size-exceeded|too (large|big)|bigger than/i.test(detail)) {
     return { status: "rejected", reason: "too-large", detail };
   }
   if (/resource-limit-exceeded|is full|memory limit/i.test(detail)) {

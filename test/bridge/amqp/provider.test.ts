@@ -171,6 +171,23 @@ describe("target", () => {
     expect(await target.send(messages)).toMatchObject([{ status: "rejected" }]);
   });
 
+  test("singles out the messages that make the broker disconnect", async () => {
+    const { url, events } = await startFakeBroker();
+    events.on("message", ({ connection, delivery, message }) => {
+      if (message.body.startsWith("bad")) connection.close({ condition: "amqp:decode-error" });
+      else if (connection.is_open()) delivery.accept();
+    });
+    const provider = amqpTarget(optionsFor(url));
+    const texts = ["good1", "bad 1", "bad 2", "good2"];
+    let statuses = ["failed"];
+    for (let attempt = 0; attempt < 6 && statuses.includes("failed"); attempt++) {
+      const target = await provider.connect(aContext());
+      const messages = texts.map((text) => aTargetMessage({ body: { type: "text", text } }));
+      statuses = (await target.send(messages)).map(({ status }) => status);
+    }
+    expect(statuses).toEqual(["accepted", "rejected", "rejected", "accepted"]);
+  });
+
   test("rejects a message that cannot be encoded, and sends the next", async () => {
     const { url, events } = await startFakeBroker();
     events.on("message", ({ delivery }) => delivery.accept());
