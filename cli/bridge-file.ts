@@ -162,11 +162,18 @@ function inferProvider({ url, arn, network, broker, module }: Fields): string | 
 
 /** Certificate paths are relative to the bridge file. */
 function loadAmqpEnd(input: Fields, side: Side, folder: string): unknown {
-  const options = parseOptions(amqpOptionsSchema, input);
+  const url = Array.isArray(input.url) ? input.url.map(addScheme) : addScheme(input.url);
+  const options = parseOptions(amqpOptionsSchema, { ...input, url });
   const { tls = {} } = options;
   for (const key of ["caFile", "certFile", "keyFile"] as const)
     if (tls[key] !== undefined) tls[key] = resolve(folder, tls[key]);
   return side === "source" ? amqpSource(options) : amqpTarget(options);
+}
+
+/** Only AMQP's two standard ports say whether a bare `host:port` uses TLS. */
+function addScheme(url: unknown): unknown {
+  if (typeof url !== "string" || !/^[\w.-]+:567[12]$/.test(url)) return url;
+  return `${url.endsWith("5671") ? "amqps" : "amqp"}://${url}`;
 }
 
 async function loadModuleEnd(input: Fields, side: Side, folder: string): Promise<unknown> {

@@ -3,6 +3,7 @@ import { registerHooks } from "node:module";
 
 const sources = new Map([
   ["spanmq", import.meta.resolve("../../client/index.ts")],
+  ["spanmq/bridge", import.meta.resolve("../../bridge/index.ts")],
   ["spanmq/cdk", import.meta.resolve("../../infra/index.ts")],
 ]);
 

@@ -12,6 +12,8 @@ export class TransferHistory {
   readonly #recent = new Set<string>();
   /** A set's iterator also visits later additions, so it always yields the oldest key. */
   readonly #oldest = this.#recent.values();
+  /** The number of failed sends, by id, for messages that have not been delivered since. */
+  readonly #failures = new Map<string, number>();
 
   constructor(context: RunnerContext) {
     this.#context = context;
@@ -26,7 +28,23 @@ export class TransferHistory {
     return key !== undefined && this.#recent.has(key);
   }
 
-  remember({ key }: Transfer): void {
+  countFailures({ id }: Transfer): number {
+    return this.#failures.get(id) ?? 0;
+  }
+
+  recordFailure(transfer: Transfer): void {
+    // Entries remain for messages that another consumer has taken.
+    if (this.#failures.size >= maxRecentKeys) this.#failures.clear();
+    this.#failures.set(transfer.id, this.countFailures(transfer) + 1);
+  }
+
+  forgetFailures({ id }: Transfer): void {
+    this.#failures.delete(id);
+  }
+
+  remember(transfer: Transfer): void {
+    const { key } = transfer;
+    this.forgetFailures(transfer);
     if (key !== undefined) this.#recent.add(key);
     if (this.#recent.size > maxRecentKeys) this.#recent.delete(this.#oldest.next().value as string);
   }

@@ -1,3 +1,4 @@
+import { Batcher } from "./batcher.ts";
 import { Diverter } from "./diverter.ts";
 import { HeldMessages, reportLoss } from "./held.ts";
 import type { TransferHistory } from "./history.ts";
@@ -39,7 +40,7 @@ export class Pipeline {
   readonly #held: HeldMessages;
   readonly #diverter: Diverter;
   readonly #isAtMostOnce: boolean;
-  readonly #gathered: Transfer[] = [];
+  readonly #batcher: Batcher;
   /** Unfinished batches, oldest first. */
   readonly #batches = new Set<Batch>();
   /** How many batches may be in flight. It grows by one with each batch that the target takes. */
@@ -49,7 +50,6 @@ export class Pipeline {
   #isBackingOff = false;
   #hasDelivered = false;
   #hasSendFailed = false;
-  #cancelBatchTimer: (() => void) | undefined;
 
   constructor(
     context: RunnerContext,
@@ -63,6 +63,7 @@ export class Pipeline {
     this.#history = history;
     this.#held = new HeldMessages(context, session, connections.source);
     this.#diverter = new Diverter(context, session, connections, this.#held);
+    this.#batcher = new Batcher(context, history, () => this.advance());
     this.#isAtMostOnce = context.settings.qualityOfServiceMode === "AT_MOST_ONCE";
     // AT_MOST_ONCE risks only one batch on a target that has not accepted anything yet.
     const startsSlowly = this.#isAtMostOnce || !connections.target.pipelined;
@@ -75,7 +76,7 @@ export class Pipeline {
     this.#adopt(unsent);
     this.#receiveAll().catch((error: unknown) => session.fail("source", error));
     await session.monitor.waitUntil(() => session.isEnding);
-    this.#cancelBatchTimer?.();
+    this.#batcher.cancelTimer();
     await this.waitUntilIdle();
     await session.close();
     // Closing has abandoned the remaining calls. Their tasks now record the outcome.
@@ -146,41 +147,34 @@ export class Pipeline {
       this.#track(this.#diverter.deadLetter(transfer, { reason: "undecodable", detail }));
     else if (unmatched) this.#track(this.#diverter.handleUnmatched(transfer));
     else if (isLooping(transfer, this.#context)) this.#track(this.#diverter.handleEcho(transfer));
-    else this.#gathered.push(transfer);
+    else this.#gatherUnlessExhausted(transfer);
+  }
+
+  #gatherUnlessExhausted(transfer: Transfer): void {
+    const { maxDeliveryAttempts } = this.#context.settings;
+    const failures = this.#history.countFailures(transfer);
+    if (maxDeliveryAttempts === -1 || failures < maxDeliveryAttempts) {
+      this.#batcher.add(transfer);
+      return;
+    }
+    this.#history.forgetFailures(transfer);
+    const detail = `sending it failed ${failures} times`;
+    this.#track(this.#diverter.deadLetter(transfer, { reason: "target-refused", detail }));
   }
 
   #formBatches(): void {
-    while (this.#gathered.length > 0 && this.#batches.size < this.#window) {
-      const waitMs = this.#getBatchWaitMs();
-      if (waitMs > 0) {
-        this.#startBatchTimer(waitMs);
-        return;
-      }
-      const transfers = this.#gathered.splice(0, this.#context.settings.maxBatchSize);
+    while (this.#batches.size < this.#window) {
+      const [oldest] = this.#batches;
+      const isIdle = oldest === undefined && this.#taskCount === 0;
+      const canGrow =
+        !this.#connections.source.blocksUntilAcknowledged && !(isIdle && this.#held.capacity === 0);
+      const transfers = this.#batcher.take(canGrow, oldest?.transfers[0]);
+      if (transfers.length === 0) return;
       const needsPreparing = this.#isAtMostOnce || this.#history.usesStore;
       const batch: Batch = { transfers, stage: needsPreparing ? "preparing" : "ready" };
       this.#batches.add(batch);
       if (needsPreparing) this.#track(this.#prepare(batch));
     }
-  }
-
-  /** Returns how much longer the gathered messages wait for more. */
-  #getBatchWaitMs(): number {
-    const { maxBatchSize, maxBatchTime } = this.#context.settings;
-    const cannotGrow =
-      this.#connections.source.blocksUntilAcknowledged ||
-      (this.#held.capacity === 0 && this.#taskCount === 0 && this.#batches.size === 0);
-    if (this.#gathered.length >= maxBatchSize || cannotGrow) return 0;
-    if (maxBatchTime === -1) return Number.POSITIVE_INFINITY;
-    return (this.#gathered[0]?.receivedAt ?? 0) + maxBatchTime - this.#context.host.now();
-  }
-
-  #startBatchTimer(waitMs: number): void {
-    if (!Number.isFinite(waitMs)) return;
-    this.#cancelBatchTimer ??= this.#context.host.schedule(waitMs, () => {
-      this.#cancelBatchTimer = undefined;
-      this.advance();
-    });
   }
 
   async #prepare(batch: Batch): Promise<void> {
@@ -248,9 +242,16 @@ export class Pipeline {
       this.#track(this.#diverter.deadLetter(transfer, { reason, detail }));
     }
     if (accepted.length > 0) this.#track(this.#completeAccepted(accepted));
-    if (inDoubt.length === 0) return;
+    if (inDoubt.length > 0) this.#handleInDoubt(inDoubt);
+  }
+
+  #handleInDoubt(inDoubt: readonly Transfer[]): void {
     this.#hasSendFailed = true;
-    if (!this.#isAtMostOnce) return;
+    if (!this.#isAtMostOnce) {
+      // The source redelivers them in the next session.
+      for (const transfer of inDoubt) this.#history.recordFailure(transfer);
+      return;
+    }
     for (const transfer of inDoubt) this.#history.remember(transfer);
     this.#held.drop(inDoubt);
     reportLoss(this.#context, inDoubt.length, "the target did not confirm the send");

@@ -5,6 +5,9 @@ const modes = ["AT_MOST_ONCE", "DUPLICATES_OK", "ONCE_AND_ONLY_ONCE"] as const;
 /** The longest delay that a JavaScript timer accepts. */
 const maxTimerMs = 2 ** 31 - 1;
 const durationRule = `must be milliseconds from 1 to ${maxTimerMs}`;
+/** After this many failed sends, a message travels alone, so it cannot make others fail. */
+export const maxSharedFailures = 2;
+const attemptsRule = `must be -1 (no limit) or a whole number from ${maxSharedFailures + 1}`;
 
 /** The parameters of a bridge that runs in a process. The first ten keep their Artemis names. */
 export interface BridgeSettings {
@@ -25,6 +28,8 @@ export interface BridgeSettings {
   readonly clientID?: string | undefined;
   /** Appends the source message's id to `AMQ_BRIDGE_MSG_ID_LIST`. @default false */
   readonly addMessageIDInHeader: boolean;
+  /** Failed sends after which a message is dead-lettered. -1 is no limit. @default -1 */
+  readonly maxDeliveryAttempts: number;
   /** The most messages that the bridge holds. It always holds one full batch. @default 1000 */
   readonly maxInFlight: number;
   /** The bridge stops receiving while it holds this many bytes. @default 16 MiB */
@@ -52,6 +57,9 @@ export const bridgeSettingsSchema = z
     subscriptionName: optionalTextSchema(),
     clientID: optionalTextSchema(),
     addMessageIDInHeader: booleanSchema().default(false),
+    maxDeliveryAttempts: integerSchema(attemptsRule, -1)
+      .refine((count) => count === -1 || count > maxSharedFailures, attemptsRule)
+      .default(-1),
     maxInFlight: integerSchema("must be a whole number from 1 to 10000", 1, 10_000).default(1_000),
     maxInFlightBytes: integerSchema("must be a number of bytes from 1", 1).default(16 * 2 ** 20),
     connectTimeoutMs: integerSchema(durationRule, 1, maxTimerMs).default(30_000),

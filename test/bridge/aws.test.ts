@@ -1,0 +1,185 @@
+import {
+  CreateTopicCommand,
+  ListSubscriptionsByTopicCommand,
+  PublishCommand,
+} from "@aws-sdk/client-sns";
+import { CreateQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { afterAll, describe, expect, test } from "vitest";
+import { receiveMessages } from "../../aws/sqs/messages.ts";
+import {
+  type ContractSubject,
+  type JmsBridgeOptions,
+  providerContract,
+  type StandaloneBridge,
+  snsSource,
+  snsTarget,
+  spanMqSource,
+  spanMqTarget,
+  sqsSource,
+  sqsTarget,
+} from "../../bridge/index.ts";
+import { createDirectory, startCli } from "../cli/run-cli.ts";
+import { twoRegions, useNetwork } from "../client/test-network.ts";
+import { eventually } from "../support/eventually.ts";
+import { listNumbers } from "../support/memory-broker.ts";
+import { aBridge } from "./bridge-fixture.ts";
+
+const { clients, connectTo, env } = useNetwork(twoRegions({ queues: ["ordered.fifo"] }), []);
+const bridges: StandaloneBridge[] = [];
+let nameCount = 0;
+
+afterAll(() => Promise.all(bridges.map((bridge) => bridge.stop())));
+
+function createName(suffix = ""): string {
+  nameCount += 1;
+  return `end${nameCount}${suffix}`;
+}
+
+async function createQueue(suffix = "", attributes: Record<string, string> = {}) {
+  const { sqs } = clients("us");
+  const QueueName = createName(suffix);
+  const Attributes = { ...attributes, ...(suffix && { FifoQueue: "true" }) };
+  const { QueueUrl = "" } = await sqs.send(new CreateQueueCommand({ QueueName, Attributes }));
+  const options = { arn: `arn:aws:sqs:us-east-1:000000000000:${QueueName}`, env: env("us") };
+  return {
+    arn: options.arn,
+    source: sqsSource(options),
+    target: sqsTarget(options),
+    send: (MessageBody: string, MessageAttributes = {}) =>
+      sqs.send(new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes })),
+    receive: () => receiveMessages(sqs, QueueUrl, { maxMessages: 10, waitSeconds: 0 }),
+  };
+}
+
+async function createTopic(suffix = "") {
+  const Attributes = suffix ? { FifoTopic: "true" } : {};
+  const { TopicArn: arn = "" } = await clients("us").sns.send(
+    new CreateTopicCommand({ Name: createName(suffix), Attributes }),
+  );
+  const options = { arn, env: env("us") };
+  return { arn, source: snsSource(options), target: snsTarget(options) };
+}
+
+function atBroker(destination: string): ContractSubject {
+  const options = { network: "test", broker: "us", destination, env: env("us") };
+  return { source: spanMqSource(options), target: spanMqTarget(options) };
+}
+
+async function startBridge(options: Partial<JmsBridgeOptions>) {
+  const world = aBridge(options);
+  bridges.push(world.bridge);
+  await world.bridge.start();
+  return world;
+}
+
+describe.concurrent.for([
+  ["an SQS queue", () => createQueue(), false],
+  ["an SQS FIFO queue", () => createQueue(".fifo"), true],
+  ["an SNS topic", () => createTopic(), false],
+  ["an SNS FIFO topic", () => createTopic(".fifo"), true],
+  ["a SpanMQ queue", () => atBroker(`queue://${createName()}`), false],
+] as const)("%s", ([, createSubject, ordered]) => {
+  for (const { name, run } of providerContract(createSubject, { ordered, timeoutMs: 90_000 }))
+    test(name, run);
+});
+
+// A topic shares its reader and sender with a queue. Only the subscription differs.
+describe.concurrent("a SpanMQ topic", () => {
+  const checks = providerContract(() => atBroker(`topic://${createName()}`), { timeoutMs: 90_000 });
+  for (const { name, run } of checks) if (/redelivers|applies/.test(name)) test(name, run);
+});
+
+describe.concurrent("bridges", () => {
+  test("keep order and 13 properties through a FIFO destination, despite an oversized message", async () => {
+    const { source, target } = atBroker("queue://ordered.fifo");
+    const inbound = await startBridge({ target, qualityOfServiceMode: "ONCE_AND_ONLY_ONCE" });
+    const outbound = await startBridge({ source, maxBatchSize: 100 });
+    const names = ["x-opt-jms-type", "with space", "__proto__", ..."abcdefghij"];
+    const properties = Object.fromEntries(
+      names.map((name) => [name, { type: "string", value: name } as const]),
+    );
+    inbound.produce(0, 0, { body: { type: "text", text: "x".repeat(2 ** 20) } });
+    inbound.produce(1, 12, { properties });
+    await eventually(outbound.listDelivered).toEqual(listNumbers(1, 12));
+    expect(Object.keys(outbound.to.browse("queue://out")[0]?.properties ?? {})).toEqual(
+      expect.arrayContaining(names),
+    );
+    expect(inbound.events).toContainEqual(
+      expect.objectContaining({ event: "dead-lettered", reason: "too-large" }),
+    );
+  });
+
+  test("draw messages from another broker, and show properties to plain consumers", async () => {
+    const queue = await createQueue();
+    await startBridge({ source: atBroker("queue://far").source, target: queue.target });
+    await (await connectTo("eu")).send("queue://far", "hello", { properties: { color: "red" } });
+    await eventually(queue.receive).toMatchObject([
+      { Body: "hello", MessageAttributes: { color: { StringValue: "red" } } },
+    ]);
+  });
+
+  test("end a non-durable subscription when they stop", async () => {
+    const { sns } = clients("us");
+    const { arn: TopicArn, source } = await createTopic();
+    const { bridge, listDelivered } = await startBridge({ source, selector: "n > 1" });
+    for (const StringValue of ["1", "2"]) {
+      const MessageAttributes = { n: { DataType: "Number", StringValue } };
+      await sns.send(new PublishCommand({ TopicArn, Message: "m", MessageAttributes }));
+    }
+    await eventually(() => [listDelivered(), bridge.counters.unmatchedCount]).toEqual([[2], 1]);
+    await bridge.stop();
+    const { Subscriptions = [] } = await sns.send(
+      new ListSubscriptionsByTopicCommand({ TopicArn }),
+    );
+    expect(Subscriptions).toEqual([]);
+  });
+
+  test("refuse a selector on a plain queue unless `unmatched` is set", async () => {
+    const { bridge } = await startBridge({
+      source: (await createQueue()).source,
+      selector: "a = 1",
+    });
+    expect([bridge.state, bridge.lastError]).toEqual([
+      "failed",
+      expect.stringContaining("set `unmatched`"),
+    ]);
+  });
+
+  test("run from a file until SIGTERM", async () => {
+    const [target, others, dead] = await Promise.all([createQueue(), createQueue(), createQueue()]);
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount: 100 });
+    const source = await createQueue("", { RedrivePolicy });
+    const attributes = { amount: { DataType: "Number.price", StringValue: "10.50" } };
+    await source.send("match", attributes);
+    await source.send("other");
+    await source.send("broken", { SpanMQ: { DataType: "String", StringValue: "{" } });
+    const file = {
+      name: "orders",
+      source: { arn: source.arn },
+      target: { arn: target.arn },
+      selector: "amount > 10",
+      unmatched: { arn: others.arn },
+      qualityOfServiceMode: "DUPLICATES_OK",
+    };
+    const cli = startCli(["bridge", "run", "bridge.jsonc"], {
+      cwd: createDirectory({ "bridge.jsonc": file }),
+      env: env("us"),
+    });
+    await cli.waitFor("stdout", "dead-lettered");
+    await eventually(target.receive).toMatchObject([
+      { Body: "match", MessageAttributes: attributes },
+    ]);
+    await eventually(others.receive).toMatchObject([{ Body: "other" }]);
+    const reason = { StringValue: expect.stringContaining("undecodable") };
+    expect(await dead.receive()).toMatchObject([
+      { Body: "broken", MessageAttributes: { "SpanMQ.deadLetter": reason } },
+    ]);
+    cli.child.kill("SIGTERM");
+    expect(await cli.result).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(
+        "stopped, messageCount 1, deadLetterCount 1, unmatchedCount 1",
+      ),
+    });
+  });
+});
