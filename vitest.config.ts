@@ -5,6 +5,8 @@ interface Project {
   readonly timeoutMs: number;
   /** False lets the files of one worker share loaded modules and synthesised stacks. */
   readonly isolate?: false;
+  /** How many concurrent tests of a file run at once. Raise it for tests that mostly wait. */
+  readonly maxConcurrency?: number;
   /** Files that `npm run test:slow` runs instead of `npm test`, without `.test.ts`. */
   readonly slow?: readonly string[];
 }
@@ -28,7 +30,7 @@ const projects: Readonly<Record<string, Project>> = {
       "consumer/{durable,topic-selectors,unregister}",
     ],
   },
-  bridge: { timeoutMs: 120_000 },
+  bridge: { timeoutMs: 240_000, maxConcurrency: 30, slow: ["aws"] },
   local: {
     timeoutMs: 300_000,
     slow: [
@@ -85,6 +87,7 @@ function configure(name: string, project: Project, mode: string): TestProjectCon
       name,
       include: mode === "slow" ? slowFiles : [`test/${name}/**/*.test.ts`],
       exclude: mode === "fast" ? slowFiles : [],
+      maxConcurrency: project.maxConcurrency ?? 5,
       isolate: project.isolate ?? true,
       testTimeout: project.timeoutMs,
       hookTimeout: 2 * project.timeoutMs,

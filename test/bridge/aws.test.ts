@@ -4,7 +4,7 @@ import {
   PublishCommand,
 } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test, vi } from "vitest";
 import { receiveMessages } from "../../aws/sqs/messages.ts";
 import {
   type ContractSubject,
@@ -20,7 +20,7 @@ import {
 } from "../../bridge/index.ts";
 import { createDirectory, startCli } from "../cli/run-cli.ts";
 import { twoRegions, useNetwork } from "../client/test-network.ts";
-import { eventually } from "../support/eventually.ts";
+import { longWait } from "../support/eventually.ts";
 import { listNumbers } from "../support/memory-broker.ts";
 import { aBridge } from "./bridge-fixture.ts";
 
@@ -100,7 +100,7 @@ describe.concurrent("bridges", () => {
     );
     inbound.produce(0, 0, { body: { type: "text", text: "x".repeat(2 ** 20) } });
     inbound.produce(1, 12, { properties });
-    await eventually(outbound.listDelivered).toEqual(listNumbers(1, 12));
+    await vi.waitFor(() => expect(outbound.listDelivered()).toEqual(listNumbers(1, 12)), longWait);
     expect(Object.keys(outbound.to.browse("queue://out")[0]?.properties ?? {})).toEqual(
       expect.arrayContaining(names),
     );
@@ -113,9 +113,13 @@ describe.concurrent("bridges", () => {
     const queue = await createQueue();
     await startBridge({ source: atBroker("queue://far").source, target: queue.target });
     await (await connectTo("eu")).send("queue://far", "hello", { properties: { color: "red" } });
-    await eventually(queue.receive).toMatchObject([
-      { Body: "hello", MessageAttributes: { color: { StringValue: "red" } } },
-    ]);
+    await vi.waitFor(
+      async () =>
+        expect(await queue.receive()).toMatchObject([
+          { Body: "hello", MessageAttributes: { color: { StringValue: "red" } } },
+        ]),
+      longWait,
+    );
   });
 
   test("end a non-durable subscription when they stop", async () => {
@@ -126,7 +130,10 @@ describe.concurrent("bridges", () => {
       const MessageAttributes = { n: { DataType: "Number", StringValue } };
       await sns.send(new PublishCommand({ TopicArn, Message: "m", MessageAttributes }));
     }
-    await eventually(() => [listDelivered(), bridge.counters.unmatchedCount]).toEqual([[2], 1]);
+    await vi.waitFor(
+      () => expect([listDelivered(), bridge.counters.unmatchedCount]).toEqual([[2], 1]),
+      longWait,
+    );
     await bridge.stop();
     const { Subscriptions = [] } = await sns.send(
       new ListSubscriptionsByTopicCommand({ TopicArn }),
@@ -166,10 +173,17 @@ describe.concurrent("bridges", () => {
       env: env("us"),
     });
     await cli.waitFor("stdout", "dead-lettered");
-    await eventually(target.receive).toMatchObject([
-      { Body: "match", MessageAttributes: attributes },
-    ]);
-    await eventually(others.receive).toMatchObject([{ Body: "other" }]);
+    await vi.waitFor(
+      async () =>
+        expect(await target.receive()).toMatchObject([
+          { Body: "match", MessageAttributes: attributes },
+        ]),
+      longWait,
+    );
+    await vi.waitFor(
+      async () => expect(await others.receive()).toMatchObject([{ Body: "other" }]),
+      longWait,
+    );
     const reason = { StringValue: expect.stringContaining("undecodable") };
     expect(await dead.receive()).toMatchObject([
       { Body: "broken", MessageAttributes: { "SpanMQ.deadLetter": reason } },
