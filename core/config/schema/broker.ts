@@ -115,6 +115,7 @@ export const brokerConcept: ObjectDescription = {
     destinationInterceptors: "write `virtualDestinations` instead",
     allowTempAutoCreationOnSend: "set `bridgeTempDestinations: true` on the connectors instead",
     brokerName: "the key in `brokers` is the broker's name; remove it",
+    name: "the key in `brokers` is the broker's name; remove it",
     jmsBridgeConnectors: "write `jmsBridges` instead, at the top level of the file",
   },
   unsupportedKeys: {

@@ -183,23 +183,29 @@ describe("a batch", () => {
     expect(events).toEqual([{ to: "a", event: { event: "create", destination: queue } }]);
   });
 
-  test("is dead-lettered with advice if its destination cannot be created", async () => {
-    const { ports } = createDispatchHarness([]);
-    const [outcome] = await dispatchBatch(
-      ports,
-      ingress,
-      [fromProducer("m", "temp-queue://x")],
-      0,
-      alwaysHasTime,
-    );
-    expect(outcome?.steps).toMatchObject([
-      {
-        verdict: "dead-lettered",
-        reason: "not-creatable",
-        why: expect.stringContaining("autoCreateDestinations"),
-      },
-    ]);
-  });
+  test.for([
+    ["queue://x.*", "autoCreateDestinations"],
+    ["temp-queue://x", "not created by a client"],
+  ] as const)(
+    "is dead-lettered with advice if %s cannot be created",
+    async ([destination, advice]) => {
+      const { ports } = createDispatchHarness([]);
+      const [outcome] = await dispatchBatch(
+        ports,
+        ingress,
+        [fromProducer("m", destination)],
+        0,
+        alwaysHasTime,
+      );
+      expect(outcome?.steps).toMatchObject([
+        {
+          verdict: "dead-lettered",
+          reason: "not-creatable",
+          why: expect.stringContaining(advice),
+        },
+      ]);
+    },
+  );
 
   test("that is empty does nothing", async () => {
     const { ports, sentRequests, events } = createDispatchHarness([]);
