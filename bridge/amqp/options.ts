@@ -1,6 +1,8 @@
 import * as z from "zod";
+import { isValidUrl } from "../../core/config/amqp/url.ts";
 
-const urlPattern = /^(amqps?|amqp\+ssl):\/\/(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i;
+export { type BrokerAddress, parseBrokerUrl } from "../../core/config/amqp/url.ts";
+
 const text = z.string().min(1);
 
 // These messages never quote the URL, because it may contain a password.
@@ -76,26 +78,4 @@ export interface AmqpOptions extends Omit<JsonOptions, "credentials"> {
     | JsonOptions["credentials"]
     | AmqpLogin
     | (() => AmqpLogin | Promise<AmqpLogin>);
-}
-
-export interface BrokerAddress {
-  readonly host: string;
-  readonly port: number;
-  readonly usesTls: boolean;
-  /** The URL in its normal form, with a port. */
-  readonly url: string;
-}
-
-/** Splits a URL that the schema has accepted. */
-export function parseBrokerUrl(value: string): BrokerAddress {
-  const [, scheme, name, ipv6 = "", portText] = urlPattern.exec(value.toLowerCase()) ?? [];
-  const usesTls = scheme !== "amqp";
-  const port = Number(portText ?? (usesTls ? 5671 : 5672));
-  const normalUrl = `${usesTls ? "amqps" : "amqp"}://${name ?? `[${ipv6}]`}:${port}`;
-  return { host: name ?? ipv6, port, usesTls, url: normalUrl };
-}
-
-function isValidUrl(value: string): boolean {
-  const { host, port } = parseBrokerUrl(value);
-  return host !== "" && port >= 1 && port <= 65_535;
 }

@@ -1,16 +1,38 @@
 import { type Destination, toDestination, toDestinationKey } from "../destination/destination.ts";
 import { getLaneName, isFifoName } from "../destination/fifo.ts";
 import { type BrokerId, brokerId } from "../ids.ts";
+import type { AmqpEndConfig, VpcConfig } from "./amqp/schema.ts";
 import type { DeclaredConsumer } from "./declared-consumer.ts";
 import type { JmsBridgeFile, NetworkFile } from "./schema/network.ts";
 
-/** A bridge's source or target: a broker's destination, or an existing queue or topic. */
+/** A bridge's source or target: a broker's destination, an ARN, or an AMQP destination. */
 export type BridgeEnd =
-  | { readonly broker: BrokerId; readonly destination: Destination; readonly arn?: never }
-  | ArnEnd;
+  | {
+      readonly broker: BrokerId;
+      readonly destination: Destination;
+      readonly arn?: never;
+      readonly amqp?: never;
+    }
+  | ArnEnd
+  | AmqpEnd;
+
+interface AmqpEnd {
+  readonly amqp: AmqpEndConfig;
+  readonly arn?: never;
+  readonly broker?: never;
+  readonly destination?: never;
+}
+
+/** How a bridge reads an AMQP source. */
+export interface PollingConfig
+  extends Pick<JmsBridgeFile, "pollSeconds" | "clientID" | "subscriptionName"> {
+  /** Milliseconds, or -1 for as long as possible. */
+  readonly maxBatchTime: number;
+}
 
 interface ArnEnd extends Pick<EndFile, "encryptionKey" | "roleArn" | "externalId"> {
   readonly arn: string;
+  readonly amqp?: never;
   readonly broker?: never;
   readonly destination?: never;
 }
@@ -39,6 +61,8 @@ export interface JmsBridgeConfig
   readonly unmatched?: NonNullable<JmsBridgeFile["unmatched"]>;
   readonly durable?: false;
   readonly removed?: true;
+  readonly vpc?: VpcConfig;
+  readonly polling?: PollingConfig;
 }
 
 /**
@@ -52,7 +76,11 @@ export function expandJmsBridges({ brokers, jmsBridges }: NetworkFile): readonly
     maxBatchSize: bridge.maxBatchSize,
     ...resolveRetries(bridge),
     addMessageIDInHeader: bridge.addMessageIDInHeader,
-    owner: brokerId(findBridgeOwner(bridge.source, brokers) ?? ""),
+    owner: brokerId(
+      (bridge.source.amqp
+        ? findPollerOwner(bridge, brokers)
+        : findBridgeOwner(bridge.source, brokers)) ?? "",
+    ),
     source: expandEnd(bridge.source),
     target: expandEnd(bridge.target),
     batchWindow: getBatchWindowSeconds(bridge.maxBatchSize, bridge.maxBatchTime),
@@ -61,7 +89,18 @@ export function expandJmsBridges({ brokers, jmsBridges }: NetworkFile): readonly
     ...(bridge.unmatched && { unmatched: bridge.unmatched }),
     ...(bridge.durable === false && { durable: false }),
     ...(bridge.removed && { removed: true }),
+    ...(bridge.vpc && { vpc: bridge.vpc }),
+    ...(bridge.source.amqp && { polling: expandPolling(bridge) }),
   }));
+}
+
+function expandPolling(bridge: JmsBridgeFile): PollingConfig {
+  const { maxBatchTime, pollSeconds, clientID, subscriptionName } = bridge;
+  return {
+    maxBatchTime,
+    ...(pollSeconds && { pollSeconds }),
+    ...(clientID && { clientID, subscriptionName }),
+  };
 }
 
 const defaultRetryIntervalMs = 5_000;
@@ -94,21 +133,22 @@ function getBatchWindowSeconds(maxBatchSize: number, maxBatchTimeMs: number): nu
 
 type EndFile = JmsBridgeFile["source"];
 
-function expandEnd({ broker, destination = "", arn, ...access }: EndFile): BridgeEnd {
+function expandEnd({ broker, destination = "", arn, amqp, ...access }: EndFile): BridgeEnd {
+  if (amqp) return { amqp };
   return arn === undefined
     ? { broker: brokerId(broker ?? ""), destination: toDestination(destination) }
     : { arn, ...access };
 }
 
-/** True if the source is a topic. The bridge then subscribes its own queue to it. */
+/** True if the source is an SNS topic. The bridge then subscribes its own queue to it. */
 export function readsTopic({ source }: Pick<JmsBridgeConfig, "source">): boolean {
   return source.arn === undefined
-    ? source.destination.kind === "topic"
+    ? source.destination?.kind === "topic"
     : source.arn.split(":")[2] === "sns";
 }
 
 export function isFifoEnd(end: BridgeEnd): boolean {
-  return isFifoName(end.arn ?? end.destination.name);
+  return !end.amqp && isFifoName(end.arn ?? end.destination.name);
 }
 
 /**
@@ -119,7 +159,7 @@ export function isFifoEnd(end: BridgeEnd): boolean {
 export function getBridgeInputQueue(bridge: JmsBridgeConfig): string | undefined {
   const { name, source, selector, subscription } = bridge;
   if (readsTopic(bridge)) return getLaneName(subscription, isFifoEnd(source));
-  if (selector === undefined || source.arn !== undefined) return undefined;
+  if (selector === undefined || source.broker === undefined) return undefined;
   return getLaneName(`bridge.${name}.selected`, isFifoEnd(source));
 }
 
@@ -134,6 +174,19 @@ export function findBridgeOwner(
   if (arn === undefined) return broker;
   const region = arn.split(":")[3];
   return Object.keys(brokers).find((id) => brokers[id]?.region === region);
+}
+
+/** Returns the broker that runs a bridge with an AMQP source, or `undefined` if that is unclear. */
+export function findPollerOwner(
+  bridge: {
+    readonly broker?: string | undefined;
+    readonly target: Pick<EndFile, "broker" | "arn">;
+  },
+  brokers: Readonly<Record<string, { readonly region?: unknown }>>,
+): string | undefined {
+  const ids = Object.keys(brokers);
+  const onlyBroker = ids.length === 1 ? ids[0] : undefined;
+  return bridge.broker ?? findBridgeOwner(bridge.target, brokers) ?? onlyBroker;
 }
 
 /** Declares each bridge as a consumer of its source, so that peers forward messages to it. */

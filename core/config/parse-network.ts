@@ -1,4 +1,5 @@
 import { brokerId } from "../ids.ts";
+import { hideBridgeSecrets } from "./amqp/validate.ts";
 import { mergeDeploymentSettings } from "./deployment/settings.ts";
 import { validateDeployment } from "./deployment/validate.ts";
 import {
@@ -67,7 +68,7 @@ export function parseNetwork(
     ...validateBridges(input, distance),
   ];
   if (!parsed.success || faults.length > 0)
-    return { ok: false, faults: sortByFileOrder(input, faults) };
+    return { ok: false, faults: sortByFileOrder(input, faults.map(hideBridgeSecrets)) };
   const network = expandNetwork(parsed.data, account ?? "");
   const virtualFaults = validateVirtualDestinations(network.brokers);
   if (virtualFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, virtualFaults) };

@@ -105,6 +105,7 @@ export class BrokerBridge extends Construct {
     timeoutSeconds,
   }: BrokerBridgeProps): BridgeTransferProps["source"] {
     const { source } = bridge;
+    if (source.amqp) throw new Error("an AMQP source cannot be deployed yet");
     const arn = source.arn ?? local.destinationArn(source.destination);
     const destination =
       source.arn === undefined
@@ -140,6 +141,7 @@ export function resolveBridgeTarget(
   bridge: JmsBridgeConfig,
 ): BridgeTransferProps["target"] {
   const end = bridge.target;
+  if (end.amqp) throw new Error("an AMQP target cannot be deployed yet");
   if (end.arn !== undefined)
     return { arn: end.arn, destination: arnToDestination(end.arn), ingress: false };
   const targetBroker = getAddresses(end.broker);

@@ -1,6 +1,6 @@
 import { isFifoName } from "../../destination/fifo.ts";
 import { getPartition } from "../../destination/location.ts";
-import { readsTopic } from "../jms-bridge.ts";
+import { isFifoEnd, readsTopic } from "../jms-bridge.ts";
 import type { BrokerDefinition, Network } from "../network.ts";
 import type { NetworkFile } from "../schema/network.ts";
 import { type ConfigFault, invalidValue, type KeyPath } from "../validation/fault.ts";
@@ -76,7 +76,7 @@ function validatePartitions({ brokers, connectors }: Network): ConfigFault[] {
 function validateBridgeQueueNames({ jmsBridges }: Network): ConfigFault[] {
   return jmsBridges.flatMap((bridge, index) => {
     const { source, subscription, name } = bridge;
-    if (!readsTopic(bridge) || isFifoName(source.arn ?? source.destination.name)) return [];
+    if (!readsTopic(bridge) || isFifoEnd(source)) return [];
     const problem =
       'its name or subscriptionName ends in "fifo", which SQS reserves for FIFO queues; rename it';
     return isFifoName(subscription) ? [invalidValue(["jmsBridges", index], name, problem)] : [];

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { amqpBridgeKeys, amqpEndSchema } from "../amqp/schema.ts";
 import type { ObjectDescription } from "./concept.ts";
 import { destinationSchema, validateDestination } from "./destination-text.ts";
 import { validateSelector } from "./selector-text.ts";
@@ -59,6 +60,9 @@ const bridgeEndSchema = z.strictObject(
     )
       .optional()
       .describe("The ARN of an existing queue or topic, instead of `broker` and `destination`."),
+    amqp: amqpEndSchema
+      .optional()
+      .describe("A queue or topic of an AMQP 1.0 broker, such as ActiveMQ or Artemis."),
     encryptionKey: keySchema,
     roleArn: patternSchema(
       "must be the ARN of an IAM role, such as arn:aws:iam::123456789012:role/archive-writer",
@@ -70,7 +74,7 @@ const bridgeEndSchema = z.strictObject(
       .exactOptional()
       .describe("The external id that `roleArn` requires."),
   },
-  "must be an object: { broker, destination } or { arn }",
+  "must be an object: { broker, destination }, { arn } or { amqp }",
 );
 
 /** A JMS bridge. The keys are Artemis's. Where Artemis has no default, WildFly's applies. */
@@ -146,6 +150,7 @@ export const jmsBridgeSchema = z.strictObject(
         "List the message ids of all hops in the properties AMQ_BRIDGE_MSG_ID_LIST and " +
           "ACTIVEMQ_BRIDGE_MSG_ID_LIST.",
       ),
+    ...amqpBridgeKeys,
   },
   "must be an object: a JMS bridge",
 );
@@ -153,6 +158,7 @@ export const jmsBridgeSchema = z.strictObject(
 export const bridgeEndConcept: ObjectDescription = {
   label: "an end of a JMS bridge",
   keys: Object.keys(bridgeEndSchema.shape),
+  instead: { url: 'write { "amqp": { "url": …, "destination": … } } instead' },
   unsupportedKeys: {
     "meaningless-on-aws": [
       "connectionFactory",

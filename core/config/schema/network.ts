@@ -1,5 +1,6 @@
 import * as z from "zod";
 import { idPattern } from "../../ids.ts";
+import { amqpConcepts } from "../amqp/schema.ts";
 import { deploymentConcept, deploymentSchema, misplacedSettings } from "../deployment/schema.ts";
 import { brokerConcept, brokerSchema } from "./broker.ts";
 import type { ObjectDescription } from "./concept.ts";
@@ -80,7 +81,10 @@ export function findConcept(path: readonly PropertyKey[]): ObjectDescription {
   if (path.length === 0) return networkConcept;
   if (path[0] === "deployment") return deploymentConcept;
   if (path[0] === "links") return linkConcept;
-  if (path[0] === "jmsBridges") return path.length > 2 ? bridgeEndConcept : jmsBridgeConcept;
+  if (path[0] === "jmsBridges")
+    return path.length > 2
+      ? (amqpConcepts[String(path.at(-1))] ?? bridgeEndConcept)
+      : jmsBridgeConcept;
   const names = path.slice(2).map(String);
   return conceptsByKey[names.findLast((name) => name in conceptsByKey) ?? ""] ?? brokerConcept;
 }

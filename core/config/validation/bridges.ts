@@ -1,6 +1,7 @@
 import { parseDestination, toDestinationKey } from "../../destination/destination.ts";
 import { resourcePrefix } from "../../destination/physical-name.ts";
-import { findBridgeOwner } from "../jms-bridge.ts";
+import { findAmqpConflicts, readAmqpAddress } from "../amqp/validate.ts";
+import { findBridgeOwner, findPollerOwner } from "../jms-bridge.ts";
 import type { ConfigFault, KeyPath } from "./fault.ts";
 import { invalidValue } from "./fault.ts";
 import { type EditDistance, findNearestName } from "./nearest-name.ts";
@@ -61,15 +62,14 @@ function validateEnd(
   if (typeof end !== "object" || end === null) return [];
   const [broker, arn] = [readString(end, "broker"), readKey(end, "arn")];
   const has = (key: string) => readKey(end, key) !== undefined;
-  const hasValidKeys = has("arn")
-    ? !has("broker") && !has("destination")
-    : has("broker") && has("destination");
+  const hasValidKeys =
+    ["broker", "arn", "amqp"].filter(has).length === 1 && has("broker") === has("destination");
   if (!hasValidKeys)
     return [
       invalidValue(
         path,
         end,
-        `must be { broker, destination } or { arn }, not { ${listKeys(end).join(", ")} }`,
+        `must be { broker, destination }, { arn } or { amqp }, not { ${listKeys(end).join(", ")} }`,
       ),
     ];
   const known = listKeys(readKey(input, "brokers"));
@@ -89,7 +89,8 @@ function validateEnd(
 /** Returns a key that is equal for all spellings of the same endpoint. */
 function getEndKey(end: unknown): string | undefined {
   const [broker, destination] = [readString(end, "broker"), readString(end, "destination")];
-  if (broker === undefined || destination === undefined) return readString(end, "arn");
+  if (broker === undefined || destination === undefined)
+    return readString(end, "arn") ?? readAmqpAddress(end);
   const parsed = parseDestination(destination);
   return "fault" in parsed ? undefined : `${broker} ${toDestinationKey(parsed)}`;
 }
@@ -99,7 +100,7 @@ function validateSubscription(bridge: unknown, path: KeyPath): readonly ConfigFa
   const durableKeys = ["subscriptionName", "clientID"] as const;
   const presentKeys = durableKeys.filter((key) => readKey(bridge, key) !== undefined);
   const source = readKey(bridge, "source");
-  const destination = readString(source, "destination");
+  const destination = readString(readKey(source, "amqp") ?? source, "destination");
   // A missing destination has its own error. Assume a topic, so that the user is not also told to
   // remove keys that may be correct.
   const mayBeTopic = destination === undefined || destination.startsWith("topic://");
@@ -115,7 +116,7 @@ function validateSubscription(bridge: unknown, path: KeyPath): readonly ConfigFa
 function validateOptions(bridge: unknown, path: KeyPath): ConfigFault[] {
   const kind = getSourceKind(readKey(bridge, "source"));
   if (kind === undefined) return [];
-  return findOptionConflicts(bridge, kind).map(([key, must]) =>
+  return [...findOptionConflicts(bridge, kind), ...findAmqpConflicts(bridge)].map(([key, must]) =>
     invalidValue([...path, key], readKey(bridge, key), must),
   );
 }
@@ -125,6 +126,8 @@ type SourceKind = "topic" | "broker-queue" | "plain-queue";
 function getSourceKind(source: unknown): SourceKind | undefined {
   const arn = readString(source, "arn");
   if (arn !== undefined) return arn.split(":")[2] === "sns" ? "topic" : "plain-queue";
+  const amqpDestination = readString(readKey(source, "amqp"), "destination");
+  if (amqpDestination) return amqpDestination.startsWith("topic://") ? "topic" : "broker-queue";
   const parsed = parseDestination(readString(source, "destination") ?? "");
   if ("fault" in parsed) return undefined;
   return parsed.kind === "topic" ? "topic" : "broker-queue";
@@ -216,14 +219,24 @@ function validateOwner(input: unknown, bridge: unknown, path: KeyPath): ConfigFa
   const source = readKey(bridge, "source");
   const name = readString(bridge, "name");
   const network = readString(input, "network");
-  const [broker, arn] = [readString(source, "broker"), readString(source, "arn")];
+  const arn = readString(source, "arn");
   const brokers = Object.fromEntries(
     listKeys(readKey(input, "brokers")).map((id) => [
       id,
       { region: readPath(input, ["brokers", id, "region"]) },
     ]),
   );
-  const owner = findBridgeOwner({ broker, arn }, brokers);
+  const isPolled = readKey(source, "amqp") !== undefined;
+  const broker = readString(bridge, "broker");
+  const owner = isPolled
+    ? findPollerOwner({ broker, target: readLocation(readKey(bridge, "target")) }, brokers)
+    : findBridgeOwner(readLocation(source), brokers);
+  const ids = Object.keys(brokers);
+  if (isPolled && (broker === undefined ? owner === undefined : !ids.includes(broker))) {
+    const must = `must name the broker whose stack runs the bridge: ${ids.join(", ")}`;
+    const fault = broker === undefined ? "missing" : "invalid";
+    return [{ fault, path: [...path, "broker"], value: broker, must }];
+  }
   if (arn !== undefined && owner === undefined)
     return [
       invalidValue(
@@ -241,6 +254,10 @@ function validateOwner(input: unknown, bridge: unknown, path: KeyPath): ConfigFa
     `must have at most ${maxLength} characters, to fit in an IAM role ` +
     "name with the network and broker names";
   return [invalidValue([...path, "name"], name, message)];
+}
+
+function readLocation(end: unknown): Record<"broker" | "arn", string | undefined> {
+  return { broker: readString(end, "broker"), arn: readString(end, "arn") };
 }
 
 /** Returns the name of a bridge's Lambda function and IAM role. */

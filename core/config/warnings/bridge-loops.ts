@@ -1,4 +1,5 @@
 import { type Destination, toDestinationKey } from "../../destination/destination.ts";
+import { getAmqpAddress } from "../amqp/url.ts";
 import type { NetworkConnector } from "../broker-config.ts";
 import { canForward } from "../connector-filter.ts";
 import type { BridgeEnd, JmsBridgeConfig } from "../jms-bridge.ts";
@@ -63,6 +64,9 @@ function canReach(
   source: BridgeEnd,
   connectors: readonly NetworkConnector[],
 ): boolean {
+  if (target.amqp && source.amqp)
+    return getAmqpAddress(target.amqp) === getAmqpAddress(source.amqp);
+  if (target.amqp || source.amqp) return false;
   if (target.arn !== undefined || source.arn !== undefined) return target.arn === source.arn;
   if (toDestinationKey(target.destination) !== toDestinationKey(source.destination)) return false;
   const reached = new Map([[target.broker, 0]]);

@@ -128,12 +128,12 @@ describe("reports each bridge error in one line", () => {
     {
       rule: "an endpoint with both a broker and an ARN",
       bridge: { target: { broker: "eu", arn } },
-      says: `\`${at}.target\` (an object): must be { broker, destination } or { arn }, not { broker, arn }`,
+      says: `\`${at}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker, arn }`,
     },
     {
       rule: "an endpoint without a destination",
       bridge: { target: { broker: "eu" } },
-      says: `\`${at}.target\` (an object): must be { broker, destination } or { arn }, not { broker }`,
+      says: `\`${at}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker }`,
     },
     {
       rule: "an unknown broker",
