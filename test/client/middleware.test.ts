@@ -10,6 +10,7 @@ import {
   spanmqMiddleware,
 } from "../../client/index.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
+import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
 import { brokerId } from "../../core/ids.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
 import { aNetwork, parseValidNetwork } from "../core/config/parse.ts";
@@ -35,6 +36,16 @@ test("reports only the failed records of a standard queue", async () => {
   const response = await consume([aRecord("a1"), aRecord("a2"), aRecord("a3")], failOn("a2"));
   expect(response).toEqual(failures("a2"));
   expect(onProblem.mock.calls).toMatchObject([[{ code: "HANDLER_FAILED" }]]);
+});
+
+test("delays a failed record as its redelivery policy says", async ({ onTestFinished }) => {
+  const redeliveryPolicy = redeliverySchema.parse({ initialRedeliveryDelay: 7_000 });
+  const policies = vi
+    .spyOn(config, "destinationPolicies", "get")
+    .mockReturnValue([{ destination: "queue://>", redeliveryPolicy }]);
+  onTestFinished(() => policies.mockRestore());
+  expect(await consume([aRecord("a1")], failOn("a1"))).toEqual(failures("a1"));
+  expect(send.mock.lastCall?.[0].input).toMatchObject({ Entries: [{ VisibilityTimeout: 7 }] });
 });
 
 test("stops a FIFO group at its first failure and finishes the other groups", async () => {
