@@ -1,9 +1,14 @@
 export { SpanMqError } from "../client/shared/errors.ts";
 export type { BridgeStatus } from "../core/jms-bridge/management/commands.ts";
 export type { BridgeCounters, BridgeStateName } from "../core/jms-bridge/state.ts";
-export { type BrokerBridges, connectBridges } from "./bridges/broker.ts";
+export type * from "./api.ts";
 export {
   type BridgeControl,
   type BridgeFunctionOptions,
   connectBridgeFunction,
 } from "./bridges/control.ts";
+export { connectAdmin } from "./connect.ts";
+export type { AdminBrokerOptions, AdminOptions } from "./shared/network.ts";
+export type * from "./types/destinations.ts";
+export type * from "./types/messages.ts";
+export type * from "./types/status.ts";

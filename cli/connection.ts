@@ -1,4 +1,5 @@
 import { type Command, Option } from "commander";
+import type { Admin } from "../admin/api.ts";
 import type { AdminNetwork } from "../admin/shared/network.ts";
 import type { BrokerOptions, Connection } from "../client/index.ts";
 import type { Network } from "../core/config/network.ts";
@@ -74,6 +75,11 @@ export async function connectToBroker<T>(
       );
     throw error;
   }
+}
+
+export async function openAdmin(flags: ConnectionFlags): Promise<Admin> {
+  const { createAdmin } = await import("../admin/connect.ts");
+  return createAdmin(await openAdminNetwork(flags));
 }
 
 /** Opens all brokers of the network file. Without a file, `--broker` lists the others. */

@@ -12,7 +12,12 @@ export class CliError extends Error {
 }
 
 /** The client's error codes for arguments that it refuses. */
-const usageErrorCodes = ["INVALID_ARGUMENT", "INVALID_DESTINATION", "INVALID_SELECTOR"];
+const usageErrorCodes = [
+  "INVALID_ARGUMENT",
+  "INVALID_DESTINATION",
+  "INVALID_SELECTOR",
+  "BRIDGE_NOT_FOUND",
+];
 
 export function getExitCode(error: unknown): number {
   if (error instanceof CliError) return error.exitCode;

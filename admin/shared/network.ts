@@ -98,6 +98,13 @@ export async function readBrokers<T>(
   };
 }
 
+/** Returns the first broker that responds. */
+export function openAnyBroker({ brokers, open }: AdminNetwork): Promise<AdminBroker> {
+  return Promise.any(brokers.map(({ broker }) => open(broker))).catch(
+    ({ errors }: AggregateError) => Promise.reject(errors[0]),
+  );
+}
+
 export function withTimeout<T>(work: Promise<T>, timeoutMs: number, subject: string): Promise<T> {
   return new Promise((resolve, reject) => {
     const text = `${subject} did not respond within ${timeoutMs / 1_000} s`;

@@ -81,6 +81,8 @@ export interface RedriveResult {
   readonly redriven: number;
   /** Selected messages that are still in the dead-letter queue. */
   readonly failed: readonly { readonly id: string; readonly error: string }[];
+  /** Dead letters that arrived during the redrive, and were left in their queue. */
+  readonly newer: number;
   /** False if the redrive was aborted, or could not reach every message. */
   readonly complete: boolean;
 }

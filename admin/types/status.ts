@@ -118,5 +118,9 @@ export interface DeadLetterQueue {
   readonly kind: "destination" | "system" | "consumer";
   readonly arn: string;
   readonly url: string;
+  /** The ARNs of the known queues whose SQS redrive policy points here. */
+  readonly sources: readonly string[];
   readonly messages: number;
+  /** Set if a `consumer` queue could not be read. `messages` is then 0. */
+  readonly error?: string;
 }

@@ -1,7 +1,8 @@
 import type { Command } from "commander";
-import type { Listing } from "../../admin/types/status.ts";
+import type { Admin } from "../../admin/api.ts";
+import type { BrokerFilter, Listing } from "../../admin/types/status.ts";
 import { addConnectionOptions, type ConnectionFlags } from "../connection.ts";
-import { CliError } from "../errors.ts";
+import { CliError, exitCodes } from "../errors.ts";
 import { escapeLine, print, toJson } from "../output.ts";
 import { type Columns, formatTable } from "./table.ts";
 
@@ -14,6 +15,24 @@ export function addAdminOptions(command: Command, help: string): void {
   addConnectionOptions(
     command.option("--json", "print the result as JSON").addHelpText("after", help),
   );
+}
+
+/**
+ * Limits a listing to the broker on the command line. `SPANMQ_BROKER` does not, and neither does a
+ * broker that is the way into a network without a file.
+ */
+export function getBrokerFilter(command: Command): BrokerFilter {
+  const { broker, network } = command.opts<ConnectionFlags>();
+  return command.getOptionValueSource("broker") === "cli" && network === undefined
+    ? { broker }
+    : {};
+}
+
+export function requireBroker({ brokers }: Admin, flags: ConnectionFlags): string {
+  const names = brokers.map(({ broker }) => broker);
+  const name = flags.broker ?? (names.length === 1 ? names[0] : undefined);
+  if (name !== undefined) return name;
+  throw new CliError(`Pass --broker with one of: ${names.join(", ")}.`, exitCodes.usage);
 }
 
 /** Prints what the reachable brokers returned, and then fails if any broker was unreachable. */
@@ -34,19 +53,34 @@ export function requireReachable({ unreachable }: Pick<Listing<unknown>, "unreac
   const lines = unreachable.map(
     ({ broker, region, error }) => `Broker ${broker} (${region}) is unreachable: ${error}`,
   );
-  if (lines.length > 0) throw new CliError(lines.join("\n"));
+  if (lines.length === 0) return;
+  abandonPendingCalls();
+  throw new CliError(lines.join("\n"));
+}
+
+/** Exits once the output is written. The SDK would go on retrying an unreachable region. */
+export function abandonPendingCalls(): void {
+  process.stdout.write("", () => setTimeout(() => process.exit(), 200).unref());
 }
 
 /** Formats a command that the user can paste into a shell, with their own connection flags. */
-export function formatCommand(args: readonly string[], flags: ConnectionFlags): string {
-  const { config, network, port, local, broker, region } = flags;
+export function formatCommand(
+  args: readonly string[],
+  flags: ConnectionFlags,
+  brokers: Admin["brokers"] = [],
+): string {
+  const { config, network, port, local } = flags;
   const words = ["spanmq", ...args];
   if (config !== undefined) words.push("--config", config);
   if (network !== undefined) words.push("--network", network);
   // Without a network file, the broker and its region are the way into the network.
-  if (broker !== undefined && (region ?? network) !== undefined && !args.includes("--broker"))
-    words.push("--broker", broker);
-  if (region !== undefined) words.push("--region", region);
+  if (flags.region ?? network ?? process.env.SPANMQ_NETWORK) {
+    const named = args.includes("--broker") ? args[args.indexOf("--broker") + 1] : undefined;
+    const region = brokers.find(({ broker }) => broker === named)?.region ?? flags.region;
+    if (!named && flags.broker && flags.broker !== process.env.SPANMQ_BROKER)
+      words.push("--broker", flags.broker);
+    if (region !== undefined) words.push("--region", region);
+  }
   if (port !== undefined) words.push("--port", String(port));
   else if (local) words.push("--local");
   return escapeLine(words.map(quoteWord).join(" "));

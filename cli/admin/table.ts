@@ -1,6 +1,6 @@
 import { escapeLine } from "../output.ts";
 
-type Cell = string | number | boolean | undefined;
+type Cell = string | number | boolean | null | undefined;
 
 /** Maps each column's heading to the function that fills it. */
 export type Columns<T> = Readonly<Record<string, (item: T) => Cell>>;

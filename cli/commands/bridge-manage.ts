@@ -1,15 +1,23 @@
 import { type Command, Option } from "commander";
-import type { BridgeControl, BridgeStatus, BrokerBridges } from "../../admin/index.ts";
-import type { JmsBridgeConfig } from "../../core/config/jms-bridge.ts";
-import { addConnectionOptions, type ConnectionFlags, connectToBroker } from "../connection.ts";
-import { CliError, describeError, exitCodes } from "../errors.ts";
-import { findNetworkFile, loadNetworkFile } from "../network-file.ts";
-import { escapeLine, print, printStatus, toJson } from "../output.ts";
+import type { BridgeControl, BridgeInfo, BridgeStatus } from "../../admin/index.ts";
+import { type AdminFlags, getBrokerFilter, printListing } from "../admin/command.ts";
+import { type Columns, formatColumns } from "../admin/table.ts";
+import { addConnectionOptions, openAdmin } from "../connection.ts";
+import { CliError, exitCodes } from "../errors.ts";
+import { print, printStatus, toJson } from "../output.ts";
 
-interface BridgeFlags extends ConnectionFlags {
+interface BridgeFlags extends AdminFlags {
   readonly function?: string;
-  readonly json?: boolean;
 }
+
+export const bridgeColumns: Columns<BridgeInfo> = {
+  BRIDGE: ({ name }) => name,
+  BROKER: ({ broker }) => broker,
+  STATE: ({ status }) => (status ? formatState(status) : "unknown"),
+  WAITING: ({ status }) => status?.waiting,
+  PARKED: ({ status }) => status?.parked,
+  SENT: ({ status }) => status?.counters.messageCount,
+};
 
 const descriptions: Readonly<Record<keyof BridgeControl, string>> = {
   status: "show a bridge's state and counters",
@@ -70,21 +78,11 @@ async function runAction(
 }
 
 /** Prints the bridges of the brokers that respond, and then fails if any did not. */
-async function runList(flags: BridgeFlags): Promise<void> {
-  const configured = await readConfiguredBridges(flags);
-  const brokers = configured ? [...new Set(configured.map(({ owner }) => owner))] : [flags.broker];
-  const results = await Promise.allSettled(
-    brokers.map(async (broker) => {
-      const statuses = await (await openBridges(flags, broker)).list();
-      return statuses.map((status) => ({ broker, ...status }));
-    }),
-  );
-  const failures = results.filter((result) => result.status === "rejected");
-  if (failures[0] && failures.length === results.length) throw failures[0].reason;
-  const statuses = results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
-  print(flags.json ? toJson(statuses) : formatList(statuses));
-  if (failures.length > 0)
-    throw new CliError(failures.map(({ reason }) => describeError(reason)).join("\n"));
+async function runList(flags: BridgeFlags, command: Command): Promise<void> {
+  const listing = await (await openAdmin(flags)).listBridges(getBrokerFilter(command));
+  printListing(listing, flags, "bridges", bridgeColumns);
+  const errors = listing.items.flatMap(({ error }) => error ?? []);
+  if (errors.length > 0) throw new CliError(errors.join("\n"));
 }
 
 async function findBridge(name: string | undefined, flags: BridgeFlags): Promise<BridgeControl> {
@@ -98,33 +96,7 @@ async function findBridge(name: string | undefined, flags: BridgeFlags): Promise
       `Pass either a name from "spanmq bridge list" or --function.`,
       exitCodes.usage,
     );
-  const configured = await readConfiguredBridges(flags);
-  const owner = configured?.find((bridge) => bridge.name === name)?.owner;
-  if (configured && !owner) {
-    const names = configured.map((bridge) => bridge.name).join(", ") || "none";
-    throw new CliError(`The network file has no bridge ${name}. It has ${names}.`, exitCodes.usage);
-  }
-  return (await openBridges(flags, owner)).get(name);
-}
-
-/** Returns undefined if the user chose a broker, or no file describes the network. */
-async function readConfiguredBridges({
-  broker,
-  config,
-  network,
-}: ConnectionFlags): Promise<readonly JmsBridgeConfig[] | undefined> {
-  const file = broker ? undefined : (config ?? (await findNetworkFile()));
-  if (file === undefined) return undefined;
-  const loaded = await loadNetworkFile(file);
-  return network === undefined || network === loaded.network ? loaded.jmsBridges : undefined;
-}
-
-async function openBridges(
-  flags: ConnectionFlags,
-  broker: string | undefined,
-): Promise<BrokerBridges> {
-  const { connectBridges } = await import("../../admin/index.ts");
-  return connectToBroker({ ...flags, ...(broker && { broker }) }, connectBridges);
+  return (await openAdmin(flags)).getBridge(name);
 }
 
 function formatStatus(status: BridgeStatus): string {
@@ -135,26 +107,8 @@ function formatStatus(status: BridgeStatus): string {
   );
 }
 
-function formatList(
-  statuses: readonly (BridgeStatus & { readonly broker: string | undefined })[],
-): string {
-  if (statuses.length === 0) return "No bridges.";
-  const rows = statuses.map((status) => {
-    const { name, broker, waiting, parked, counters } = status;
-    return [name, broker, formatState(status), waiting, parked, counters.messageCount];
-  });
-  return formatColumns([["NAME", "BROKER", "STATE", "WAITING", "PARKED", "SENT"], ...rows]);
-}
-
 function formatState({ state, paused, removed }: BridgeStatus): string {
   return [state, paused && state !== "paused" && "paused", removed && "removed"]
     .filter(Boolean)
     .join(", ");
-}
-
-function formatColumns(rows: readonly (readonly unknown[])[]): string {
-  const cells = rows.map((row) => row.map((value) => escapeLine(String(value ?? "unknown"))));
-  const pad = (cell: string, column: number) =>
-    cell.padEnd(Math.max(...cells.map((row) => row[column]?.length ?? 0)));
-  return cells.map((row) => row.map(pad).join("  ").trimEnd()).join("\n");
 }

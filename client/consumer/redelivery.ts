@@ -61,7 +61,10 @@ export async function deliverWithPolicy(
     const failures = totals ? countAttempts(totals) : record.receiveCount;
     if (totals && failures >= limit) {
       reportHandlerFailure(delivery, cause, "has reached its redelivery limit");
-      return deadLetter(delivery, `delivery ${failures} failed with ${describeError(cause)}`);
+      return deadLetter(
+        delivery,
+        `delivery ${failures} failed with ${describeHandlerError(cause)}`,
+      );
     }
     reportHandlerFailure(delivery, cause, "will be redelivered");
     return { later: getRedeliveryDelayMs(redeliveryPolicy, failures, Math.random()) };
@@ -144,7 +147,7 @@ function reportHandlerFailure(
 }
 
 /** The text reaches logs and terminals, so it is one short line without control characters. */
-function describeError(cause: unknown): string {
+export function describeHandlerError(cause: unknown): string {
   const text = cause instanceof Error ? `${cause.name}: ${cause.message}` : inspect(cause);
   return text.slice(0, maxErrorLength).replace(/\p{C}+/gu, " ");
 }

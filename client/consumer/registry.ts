@@ -12,6 +12,7 @@ import { TaskSet } from "../shared/tasks.ts";
 import { checkConsumerArguments, checkSelector } from "../shared/validation.ts";
 import { type Handler, type RunningConsumer, startConsumer } from "./consumer.ts";
 import { acquireDurable, readRejectedConsumers } from "./durable.ts";
+import { FailureTracker } from "./failures.ts";
 
 /**
  * Each announcement renews the connection's lease. If the lease expires, the broker treats the
@@ -32,6 +33,7 @@ export class ConsumerRegistry {
   readonly #closing: AbortSignal;
   readonly #registrations = new Map<string, Registration>();
   readonly #announcements = new TaskSet();
+  readonly #failures = new FailureTracker();
   readonly #renewalTimer = setInterval(() => void this.#renewLease(), leaseRenewalMs).unref();
   #announcementCount = 0;
   #createdCount = 0;
@@ -72,7 +74,12 @@ export class ConsumerRegistry {
       throw error;
     }
     if (!this.#closing.aborted)
-      registration.running = startConsumer(this.#context, spec, handler, options);
+      registration.running = startConsumer(
+        this.#context,
+        spec,
+        this.#failures.watch(spec.id, handler),
+        options,
+      );
     const close = createClose(
       () => this.#remove(registration),
       options.signal,
@@ -148,6 +155,7 @@ export class ConsumerRegistry {
     const { id, config, events } = this.#context;
     this.#announcementCount += 1;
     const consumers = [...this.#registrations.values()].map(({ spec }) => spec);
+    const failures = this.#failures.listRecent();
     const state = {
       connection: id,
       counter: this.#announcementCount,
@@ -156,6 +164,7 @@ export class ConsumerRegistry {
       // Tells the broker that this client can read a base64 `SpanMQ` attribute, not only JSON.
       readsBase64: true,
       ...(this.#hasInbox && { inbox: true }),
+      ...(failures.length > 0 && { failures }),
     } as const;
     try {
       await this.#announcements.run(() =>

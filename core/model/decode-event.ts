@@ -47,6 +47,13 @@ const consumer = z
       splitComposite(toDestination(spec.destination)).every(({ kind }) => kind === "topic"),
     "only topics have durable subscriptions",
   );
+const handlerFailure = z.object({
+  consumer: nonEmptyString,
+  messageId: z.string(),
+  destination: destinationKey,
+  deliveryCount: nonNegativeInt,
+  error: z.string(),
+});
 
 const controlEventSchema = z.discriminatedUnion("event", [
   z.object({
@@ -60,6 +67,8 @@ const controlEventSchema = z.discriminatedUnion("event", [
       closed: z.boolean(),
       readsBase64: z.boolean().optional(),
       inbox: z.boolean().optional(),
+      // A malformed report must not cost the connection its lease.
+      failures: z.array(handlerFailure).optional().catch(undefined),
     }),
   }),
   z.object({ event: z.literal("unsubscribe"), durable, madeAt: nonNegativeInt }),

@@ -38,6 +38,18 @@ export interface ConnectionState {
   readonly readsBase64?: boolean;
   /** The connection has an inbox: one client queue for all its temporary destinations. */
   readonly inbox?: boolean;
+  /** For operators only. Routing ignores it. */
+  readonly failures?: readonly HandlerFailure[];
+}
+
+/** The latest failure of a consumer's handler on a redelivered message. */
+export interface HandlerFailure {
+  /** The consumer id. */
+  readonly consumer: string;
+  readonly messageId: string;
+  readonly destination: string;
+  readonly deliveryCount: number;
+  readonly error: string;
 }
 
 /** A stored connection. A closed one is kept for a day, so that a late event cannot revive it. */

@@ -1,6 +1,6 @@
 import { CreateQueueCommand, DeleteQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type BrokerBridges, connectBridgeFunction, connectBridges } from "../../admin/index.ts";
+import { type Admin, connectAdmin, connectBridgeFunction } from "../../admin/index.ts";
 import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
@@ -42,17 +42,17 @@ const configuration: NetworkInput = {
 const cwd = createDirectory({ "network.jsonc": configuration });
 
 let network: EmbeddedNetwork;
-let bridges: BrokerBridges;
+let admin: Admin;
 beforeAll(async () => {
   network = await startNetwork(configuration, { standIns: true, subscriptionGraceSeconds: 0 });
   expect(await network.waitForRouting(120_000)).toEqual([]);
-  bridges = await connectBridges(getOptions("us"));
+  admin = await connectAdmin(getOptions("us"));
 });
 afterAll(() => network?.stop());
 
 test("stops a bridge, reports its failure and starts it again", async () => {
   const { sqs } = network.clientsFor(regions.us);
-  const bridge = bridges.get("plain");
+  const bridge = await admin.getBridge("plain");
   expect(JSON.parse((await run("stop", "plain", "--json")).stdout)).toMatchObject({
     state: "stopped",
   });
@@ -85,9 +85,9 @@ test("stops a bridge, reports its failure and starts it again", async () => {
 test("explains an unknown bridge", async () => {
   expect(await run("pause", "plian")).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("It has plain,"),
+    stderr: expect.stringContaining("found plain,"),
   });
-  expect(() => bridges.get("back")).toThrow("broker us runs no bridge back");
+  await expect(admin.getBridge("bakc")).rejects.toMatchObject({ code: "BRIDGE_NOT_FOUND" });
   const missing = await connectBridgeFunction({ ...getOptions("us"), functionName: "missing" });
   await expect(missing.status()).rejects.toMatchObject({ code: "BRIDGE_NOT_FOUND" });
 });
@@ -122,8 +122,9 @@ test("cycles of bridges and links deliver once, and a resend delivers again", as
     subscribe(eu, "news"),
     subscribe(us, "a"),
   ]);
-  const readCounters = async (name: string) => (await bridges.get(name).status()).counters;
-  const back = (await connectBridges(getOptions("eu"))).get("back");
+  const readCounters = async (name: string) =>
+    (await (await admin.getBridge(name)).status()).counters;
+  const back = await admin.getBridge("back");
   await us.publish("news", "first");
   await us.publish("a", "round");
   await eventually(() => readCounters("mirror")).toMatchObject({ messageCount: 1 });

@@ -4,7 +4,7 @@ import { ListSubscriptionsByTopicCommand, PublishCommand } from "@aws-sdk/client
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { parse } from "jsonc-parser";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { connectBridges } from "../../admin/index.ts";
+import { connectAdmin } from "../../admin/index.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
@@ -133,7 +133,7 @@ describe("the example deployed by the CDK, with each function in its own process
   };
   const openBridge = async () => {
     const env = cloud.environmentFor(regions.us);
-    return (await connectBridges({ network: "orders", broker: "us", env })).get(bridge.name);
+    return (await connectAdmin({ network: "orders", broker: "us", env })).getBridge(bridge.name);
   };
   const destroy = (broker: BrokerName) => cloud.destroy(assembly, `spanmq-orders-${broker}`);
   const listAllResources = async () => [

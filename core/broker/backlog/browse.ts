@@ -27,7 +27,7 @@ export interface BrowsedMessage {
 }
 
 /** Queues with a lower `maxReceiveCount` are not browsed. */
-const minReceiveLimit = 100;
+export const minReceiveLimit = 100;
 
 /**
  * Lists the messages in a queue without consuming them or attracting messages from other brokers.

@@ -1,0 +1,82 @@
+import { parseQueueArn } from "../aws/shared/addresses.ts";
+import { connect } from "../client/connect.ts";
+import { chooseSendMethod } from "../client/producer/message.ts";
+import type { Admin, SendRequest } from "./api.ts";
+import { findBridge, readBridges } from "./bridges/list.ts";
+import { listDeadLetters } from "./dead-letters/list.ts";
+import { findDeadLetterQueue, readDeadLetterQueues } from "./dead-letters/queues.ts";
+import { redrive } from "./dead-letters/redrive.ts";
+import { listConsumers, listDurables } from "./destinations/consumers.ts";
+import { listDemand } from "./destinations/demand.ts";
+import { listDestinations } from "./destinations/list.ts";
+import { commandLink } from "./links/command.ts";
+import { listLinks } from "./links/list.ts";
+import { browse } from "./messages/browse.ts";
+import { findQueue } from "./messages/find-queue.ts";
+import { tail } from "./messages/tail.ts";
+import {
+  type AdminNetwork,
+  type AdminOptions,
+  openNetwork,
+  readBrokers,
+} from "./shared/network.ts";
+import { purgeQueue } from "./shared/queues.ts";
+import { readStatus } from "./status/status.ts";
+
+/**
+ * Opens the admin API of a deployed or local network.
+ *
+ * @throws SpanMqError `BROKER_NOT_FOUND` if `broker` is not deployed in the region.
+ * @example
+ * const admin = await connectAdmin({ network: "orders", broker: "us", region: "us-east-1" });
+ * const { healthy, problems } = await admin.status();
+ */
+export async function connectAdmin(options: AdminOptions): Promise<Admin> {
+  return createAdmin(await openNetwork(options));
+}
+
+export function createAdmin(network: AdminNetwork): Admin {
+  return {
+    network: network.name,
+    brokers: network.brokers,
+    status: (options) => readStatus(network, options),
+    listDestinations: (query) => listDestinations(network, query),
+    listDemand: (query) => listDemand(network, query),
+    listConsumers: (query) => listConsumers(network, query),
+    listDurables: (query) => listDurables(network, query),
+    listLinks: (query) => listLinks(network, query),
+    startLink: (link, options) => commandLink(network, link, "start", options),
+    stopLink: (link, options) => commandLink(network, link, "stop", options),
+    listBridges: (query = {}) =>
+      readBrokers(network, query, (broker) => readBridges(broker, network)),
+    getBridge: (name) => findBridge(network, name),
+    send: (request) => send(network, request),
+    getDepth: async (request) => (await findQueue(network, request)).depth,
+    browse: (request) => browse(network, request),
+    tail: (request) => tail(network, request),
+    purge: async (request) => {
+      const { broker, queue } = await findQueue(network, request);
+      return purgeQueue(broker, queue);
+    },
+    listDeadLetterQueues: (query = {}) => readBrokers(network, query, readDeadLetterQueues),
+    listDeadLetters: (request) => listDeadLetters(network, request),
+    redrive: (request) => redrive(network, request),
+    purgeDeadLetters: async (request) => {
+      const broker = await network.open(request.broker);
+      const { arn } = await findDeadLetterQueue(broker, request.queue);
+      return purgeQueue(broker, parseQueueArn(arn));
+    },
+  };
+}
+
+async function send(
+  network: AdminNetwork,
+  { broker, destination, body, options }: SendRequest,
+): Promise<{ readonly id: string }> {
+  const connection = await connect((await network.open(broker)).options);
+  try {
+    return { id: await connection[chooseSendMethod(destination)](destination, body, options) };
+  } finally {
+    await connection.close();
+  }
+}

@@ -1,0 +1,89 @@
+import { parseQueueArn } from "../../aws/shared/addresses.ts";
+import { toReceivedMessage } from "../../client/consumer/message.ts";
+import { checkInteger } from "../../client/shared/validation.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { failureCauseProperty, readReason } from "../../core/message/dead-letter.ts";
+import { decodeMessage, toAdminMessage } from "../messages/decode.ts";
+import { QueueScan, type ScannedRecord } from "../messages/scan.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { createNameMatcher } from "../shared/names.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import { getSqsClient } from "../shared/queues.ts";
+import type { DeadLetter, DeadLetterRequest } from "../types/messages.ts";
+import type { DeadLetterQueue } from "../types/status.ts";
+import { findOrigin } from "./origin.ts";
+import { selectDeadLetterQueues } from "./queues.ts";
+
+/** How many dead letters one scan can pass over. Each stays in flight until the scan ends. */
+export const maxSkipped = 10_000;
+
+export async function listDeadLetters(
+  network: AdminNetwork,
+  request: DeadLetterRequest,
+): Promise<readonly DeadLetter[]> {
+  const { limit = 20, signal } = request;
+  checkInteger("limit", limit, 1, 1_000);
+  const matches = createDeadLetterFilter(request);
+  const broker = await network.open(request.broker);
+  const letters: DeadLetter[] = [];
+  for (const queue of await selectDeadLetterQueues(broker, request.queue)) {
+    for await (const records of createScan(broker, queue).readBatches(maxSkipped, signal)) {
+      letters.push(
+        ...records.map((record) => describeDeadLetter(broker, queue, record)).filter(matches),
+      );
+      if (letters.length >= limit) return letters.slice(0, limit);
+    }
+  }
+  return letters;
+}
+
+export function createScan(broker: AdminBroker, { arn, url }: DeadLetterQueue): QueueScan {
+  return new QueueScan(getSqsClient(broker, parseQueueArn(arn)), url);
+}
+
+export function createDeadLetterFilter({
+  ids,
+  reason,
+  destination,
+}: DeadLetterRequest): (letter: DeadLetter) => boolean {
+  const matchesName = createNameMatcher(destination);
+  return (letter) =>
+    (ids === undefined || ids.includes(letter.id)) &&
+    (reason === undefined || reason === letter.reason) &&
+    matchesName(letter.originalDestination ?? "");
+}
+
+export function describeDeadLetter(
+  broker: AdminBroker,
+  queue: DeadLetterQueue,
+  record: ScannedRecord,
+): DeadLetter {
+  const { destination, arn } = findOrigin(broker, queue, record);
+  const readAs = queue.kind === "destination" ? toDestination(queue.queue) : destination;
+  const decoded = readAs && decodeMessage(broker, record, readAs);
+  const message = decoded && toAdminMessage(toReceivedMessage(decoded, record.receiveCount));
+  // If SQS moved the message, a reason attribute is left over from an earlier failure.
+  const stated = record.sourceArn ? undefined : readReason(record.attributes);
+  const explanation = stated?.why ?? message?.properties[failureCauseProperty]?.toString();
+  const wasMoved = record.sourceArn !== undefined || queue.kind === "consumer";
+  return {
+    broker: queue.broker,
+    queue: queue.queue,
+    id: message?.id ?? record.id,
+    reason: stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(explanation)),
+    ...(explanation && { explanation }),
+    ...(destination && { originalDestination: toDestinationKey(destination) }),
+    ...(stated?.subscription && { subscription: stated.subscription }),
+    sentAt: record.sentAt,
+    ...(arn && { redriveTo: arn }),
+    ...(message && { message }),
+    body: record.body,
+    attributes: record.attributes,
+  };
+}
+
+/** A dead letter that was forwarded or renewed has lost its reason, but not its failure cause. */
+function inferReason(cause = ""): string {
+  if (cause.startsWith("Exceeded the redelivery limit")) return "redelivery-limit";
+  return /expired/i.test(cause) ? "expired" : "unknown";
+}

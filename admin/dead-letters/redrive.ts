@@ -1,0 +1,127 @@
+import { checkInteger } from "../../client/shared/validation.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
+import { groupBy } from "../../core/group-by.ts";
+import type { QueueScan } from "../messages/scan.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import type { DeadLetter, RedriveRequest, RedriveResult } from "../types/messages.ts";
+import type { DeadLetterQueue } from "../types/status.ts";
+import { createDeadLetterFilter, createScan, describeDeadLetter, maxSkipped } from "./list.ts";
+import { selectDeadLetterQueues } from "./queues.ts";
+import { parseRedirect, type Redirect, resend, type SelectedLetter } from "./resend.ts";
+
+interface RedriveRun {
+  readonly broker: AdminBroker;
+  readonly request: RedriveRequest;
+  readonly redirect: Redirect | undefined;
+  readonly matches: (letter: DeadLetter) => boolean;
+  readonly startedAt: number;
+  readonly failed: RedriveResult["failed"][number][];
+  redriven: number;
+  newer: number;
+}
+
+/** A scan ends after this many batches in a row that hold only new dead letters. */
+const maxNewerBatches = 20;
+
+/**
+ * Sends the selected dead letters back and deletes them. Dead letters that arrive meanwhile stay,
+ * so the redrive ends even if the messages fail again at once.
+ *
+ * Crash window: up to ten messages have been sent but not deleted. The next redrive repeats them.
+ */
+export async function redrive(
+  network: AdminNetwork,
+  request: RedriveRequest,
+): Promise<RedriveResult> {
+  checkInteger("limit", request.limit, 1);
+  const matches = createDeadLetterFilter(request);
+  const broker = await network.open(request.broker);
+  const redirect = request.to === undefined ? undefined : parseRedirect(broker, request.to);
+  const queues = await selectDeadLetterQueues(broker, request.queue);
+  const run: RedriveRun = {
+    broker,
+    request,
+    redirect,
+    matches,
+    startedAt: Date.now(),
+    failed: [],
+    redriven: 0,
+    newer: 0,
+  };
+  let complete = true;
+  for (const queue of queues) {
+    if (run.redriven === request.limit) break;
+    if (!(await redriveQueue(run, queue))) complete = false;
+  }
+  return toResult(run, complete);
+}
+
+/** Returns whether it reached the limit or the end of the queue. */
+async function redriveQueue(run: RedriveRun, queue: DeadLetterQueue): Promise<boolean> {
+  const { limit = Number.POSITIVE_INFINITY, signal, onProgress } = run.request;
+  const scan = createScan(run.broker, queue);
+  const redrivenBefore = run.redriven;
+  let read = 0;
+  let newerBatches = 0;
+  for await (const records of scan.readBatches(maxSkipped, signal)) {
+    const older = records.filter(({ sentAt }) => sentAt <= run.startedAt);
+    read += records.length;
+    run.newer += records.length - older.length;
+    newerBatches = older.length === 0 ? newerBatches + 1 : 0;
+    const selected = older
+      .map((record) => ({ record, letter: describeDeadLetter(run.broker, queue, record) }))
+      .filter(({ letter }) => run.matches(letter));
+    const canContinue = await moveBatch(run, scan, selected.slice(0, limit - run.redriven));
+    onProgress?.(toResult(run, false));
+    if (!canContinue) return false;
+    if (run.redriven === limit) return true;
+    if (newerBatches === maxNewerBatches) return read - run.newer >= queue.messages;
+  }
+  // In a FIFO queue, a message that stays hides the later messages of its group.
+  const mayBeBlocked =
+    isFifoName(queue.arn) && read > run.redriven - redrivenBefore && read < queue.messages;
+  return scan.reachedEnd && !mayBeBlocked;
+}
+
+/** Returns false if a delete failed. Going on could then duplicate the whole queue. */
+async function moveBatch(
+  run: RedriveRun,
+  scan: QueueScan,
+  batch: readonly SelectedLetter[],
+): Promise<boolean> {
+  const groups = groupBy(
+    batch,
+    ({ record, letter }) => record.group ?? letter.message?.groupId ?? record.id,
+  );
+  const sent = (
+    await Promise.all([...groups.values()].map((group) => sendInOrder(run, group)))
+  ).flat();
+  const undeleted = await scan.delete(sent.map(({ record }) => record));
+  const error = "it was sent but not deleted, so another redrive would duplicate it";
+  for (const { record, letter } of sent) {
+    if (undeleted.includes(record)) run.failed.push({ id: letter.id, error });
+    else run.redriven += 1;
+  }
+  return undeleted.length === 0;
+}
+
+/** Sends one message group until a send fails. Returns the messages that were accepted. */
+async function sendInOrder(
+  { broker, redirect, failed }: RedriveRun,
+  group: readonly SelectedLetter[],
+): Promise<readonly SelectedLetter[]> {
+  for (const [index, selected] of group.entries()) {
+    const error = await resend(broker, selected, redirect);
+    if (error === undefined) continue;
+    failed.push({ id: selected.letter.id, error });
+    for (const { letter } of group.slice(index + 1))
+      failed.push({ id: letter.id, error: "an earlier message of its group was not redriven" });
+    return group.slice(0, index);
+  }
+  return group;
+}
+
+function toResult({ redriven, failed, newer }: RedriveRun, complete: boolean): RedriveResult {
+  return { redriven, failed: [...failed], newer, complete };
+}

@@ -1,0 +1,132 @@
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { parseQueueArn } from "../../aws/shared/addresses.ts";
+import { sendToQueue } from "../../aws/shared/send.ts";
+import { checkSendDestination } from "../../client/producer/message.ts";
+import { SpanMqError } from "../../client/shared/errors.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
+import { withDeadLetterReason } from "../../core/message/dead-letter.ts";
+import { getMessageGroup, getSharedQueueGroup } from "../../core/message/group.ts";
+import type { WireMessage } from "../../core/message/message.ts";
+import {
+  destinationAttribute,
+  headerAttribute,
+  toTextAttribute,
+} from "../../core/message/wire/attributes.ts";
+import { parseEnvelope } from "../../core/message/wire/envelope.ts";
+import { findTopic } from "../messages/decode.ts";
+import type { ScannedRecord } from "../messages/scan.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { parseName } from "../shared/names.ts";
+import { getResourceName, getSqsClient } from "../shared/queues.ts";
+import type { DeadLetter } from "../types/messages.ts";
+import { getIngressArn } from "./origin.ts";
+import { isQueueArn } from "./queues.ts";
+
+/** A target that the operator chose. With a `destination`, `arn` is the broker's ingress queue. */
+export interface Redirect {
+  readonly arn: string;
+  readonly destination?: string;
+}
+
+export interface SelectedLetter {
+  readonly record: ScannedRecord;
+  readonly letter: DeadLetter;
+}
+
+export function parseRedirect(broker: AdminBroker, to: string): Redirect {
+  if (isQueueArn(to)) return { arn: to };
+  if (/^(arn:|(?!(queue|topic):\/\/)[a-z-]+:\/)/i.test(to))
+    throw new SpanMqError(
+      `cannot redrive to ${to}: use queue://NAME, topic://NAME or the ARN of an SQS queue`,
+      { code: "INVALID_DESTINATION" },
+    );
+  const destination = parseName(to);
+  checkSendDestination(destination);
+  return { arn: getIngressArn(broker, destination), destination: toDestinationKey(destination) };
+}
+
+/** Sends a copy of a dead letter. Returns the problem, or undefined if the target accepted it. */
+export async function resend(
+  broker: AdminBroker,
+  selected: SelectedLetter,
+  redirect: Redirect | undefined,
+): Promise<string | undefined> {
+  const { record, letter } = selected;
+  const arn = redirect?.arn ?? letter.redriveTo;
+  if (arn === undefined) return "its origin is unknown: choose a target with --to";
+  const target = parseQueueArn(arn);
+  const wire = redirect
+    ? toRedirectedWire(broker, selected, redirect)
+    : toReturnedWire(broker, selected);
+  // Without a header, the SQS group is the JMS group and must not change.
+  const { own } = broker.addresses;
+  const isShared = arn === own.queueArn(own.ingressFifoQueue) && headerAttribute in wire.attributes;
+  const order = {
+    group: getGroup(selected, redirect, isShared),
+    // A repeated redrive sends the same id, so that a FIFO queue drops the duplicate.
+    deduplicationId: sha256(`redrive|${record.id}|${record.sentAt}`),
+  };
+  const [result] = await sendToQueue(getSqsClient(broker, target), target.url, [
+    { wire, ...(isFifoName(arn) && { order }) },
+  ]);
+  if (result?.status === "accepted") return undefined;
+  const outcome = result?.status === "refused" ? "rejected it" : "may or may not have received it";
+  return `${getResourceName(arn)} ${outcome} (${result?.why})`;
+}
+
+function toReturnedWire(broker: AdminBroker, { record, letter }: SelectedLetter): WireMessage {
+  const { originalDestination: destination, redriveTo } = letter;
+  if (
+    !destination ||
+    record.sourceArn ||
+    redriveTo !== getIngressArn(broker, toDestination(destination))
+  )
+    return record;
+  // The ingress routes by the header, unless a `destination` attribute overrides it.
+  const { [headerAttribute]: header, [destinationAttribute]: address } = record.attributes;
+  return header && !address ? record : withAddress(record, letter, destination);
+}
+
+/** The ingress never unwraps SNS envelopes, so this unwraps those of the network's own topics. */
+function toRedirectedWire(
+  broker: AdminBroker,
+  { record, letter }: SelectedLetter,
+  { destination }: Redirect,
+): WireMessage {
+  if (destination === undefined) return record;
+  const envelope = record.attributes[headerAttribute] ? undefined : parseEnvelope(record.body);
+  const isWrapped = envelope?.Type === "Notification" && findTopic(broker, envelope.TopicArn);
+  const wire = isWrapped
+    ? { ...record, body: envelope.Message, attributes: envelope.MessageAttributes }
+    : record;
+  return withAddress(wire, letter, destination);
+}
+
+/** The reason marks the message as a redrive, and holds any attributes beyond SQS's ten. */
+function withAddress(
+  wire: WireMessage,
+  { reason, explanation }: DeadLetter,
+  destination: string,
+): WireMessage {
+  const attributes = { ...wire.attributes, [destinationAttribute]: toTextAttribute(destination) };
+  // Without `why`, the broker would read the reason as a consumer's request to dead-letter it.
+  return withDeadLetterReason(
+    { ...wire, attributes },
+    { reason, why: explanation ?? reason, destination },
+  );
+}
+
+/** Returns the group that a producer would use, so that the message stays in line with new ones. */
+function getGroup(
+  { record, letter }: SelectedLetter,
+  redirect: Redirect | undefined,
+  isShared: boolean,
+): string {
+  if (record.group !== undefined && !redirect) return record.group;
+  const destination = toDestination(
+    redirect?.destination ?? letter.originalDestination ?? "redrive",
+  );
+  const groupId = letter.message?.groupId ?? record.group ?? "";
+  return (isShared ? getSharedQueueGroup : getMessageGroup)({ destination, groupId }, sha256);
+}

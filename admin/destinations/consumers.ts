@@ -1,0 +1,188 @@
+import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { connectionRows, discoveryRows, durableRows } from "../../core/broker/state/rows.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { getBridgeInputQueue } from "../../core/config/jms-bridge.ts";
+import { getDeliveryLimit } from "../../core/config/redelivery.ts";
+import { toDestination } from "../../core/destination/destination.ts";
+import {
+  type DurableKey,
+  formatSubscriptionName,
+  getSubscriberQueueName,
+} from "../../core/destination/durable-queue.ts";
+import { buildDeclaredPresence, buildDiscoveredPresence } from "../../core/presence/consumers.ts";
+import { getDurableConsumerQueue, hasSubscriber } from "../../core/presence/durable.ts";
+import type {
+  ConnectionRecord,
+  ConsumerSpec,
+  PresenceRecord,
+} from "../../core/presence/presence.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { createNameMatcher } from "../shared/names.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
+import { readQueue } from "../shared/queues.ts";
+import type { ConsumerInfo, ConsumerQuery, DurableInfo } from "../types/destinations.ts";
+import type { Listing } from "../types/status.ts";
+
+interface Durable extends DurableInfo {
+  readonly queue: QueueEndpoint | undefined;
+}
+
+const lambdaRowPrefix = "lambda|";
+
+export async function listConsumers(
+  network: AdminNetwork,
+  query: ConsumerQuery = {},
+): Promise<Listing<ConsumerInfo>> {
+  const matches = createNameMatcher(query.destination);
+  return readBrokers(network, query, async (broker) => {
+    const consumers = await readConsumers(broker, await readConnections(broker));
+    return consumers.filter(({ destination }) => matches(destination));
+  });
+}
+
+export async function listDurables(
+  network: AdminNetwork,
+  query: ConsumerQuery = {},
+): Promise<Listing<DurableInfo>> {
+  const matches = createNameMatcher(query.destination);
+  return readBrokers(network, query, async (broker) => {
+    const durables = await readDurables(broker, await readConnections(broker));
+    const measured = durables
+      .filter(({ destination }) => matches(destination))
+      .map(async ({ queue, ...durable }) =>
+        queue
+          ? { ...durable, url: queue.url, depth: (await readQueue(broker, queue)).depth }
+          : durable,
+      );
+    return Promise.all(measured);
+  });
+}
+
+/** Returns the open connections whose lease has not expired. */
+export async function readConnections({
+  stateStore,
+}: AdminBroker): Promise<readonly ConnectionRecord[]> {
+  const rows = await connectionRows(stateStore).list();
+  return rows
+    .map(({ value }) => value)
+    .filter(({ phase, leaseUntil }) => phase === "live" && leaseUntil > Date.now());
+}
+
+/** Uses one query, where the presence rows would need one for each destination. */
+export async function readConsumers(
+  { stateStore, config }: AdminBroker,
+  connections: readonly ConnectionRecord[],
+): Promise<readonly ConsumerInfo[]> {
+  const declared = buildDeclaredPresence(config.consumers);
+  const consumers = [
+    ...connections.flatMap((connection) =>
+      connection.consumers.map((spec) => describeClient(config, connection, spec)),
+    ),
+    ...declared.map((presence) => describePresence(config, "declared", presence)),
+  ];
+  for (const { id, value } of await discoveryRows(stateStore).list()) {
+    const kind = id.startsWith(lambdaRowPrefix) ? "lambda" : "sns";
+    const key = kind === "lambda" ? id.slice(lambdaRowPrefix.length) : id;
+    const known = declared.filter(({ destination }) => destination === key);
+    for (const presence of buildDiscoveredPresence(key, value.found, known))
+      consumers.push(describePresence(config, kind, presence));
+  }
+  return consumers.sort((a, b) => a.destination.localeCompare(b.destination));
+}
+
+export function countConsumers(consumers: readonly ConsumerInfo[], key: string): number {
+  const matches = createNameMatcher(key);
+  return consumers
+    .filter(({ destination, rejected }) => rejected === undefined && matches(destination))
+    .reduce((sum, { count }) => sum + count, 0);
+}
+
+export async function readDurables(
+  { stateStore, config, addresses }: AdminBroker,
+  connections: readonly ConnectionRecord[],
+): Promise<readonly Durable[]> {
+  function describe(
+    { destination, selector }: Pick<ConsumerSpec, "destination" | "selector">,
+    key: DurableKey,
+    state: DurableInfo["state"],
+    queueName: string | undefined,
+  ): Durable {
+    const queue = queueName ? addresses.queueOf({ to: "own-queue", queue: queueName }) : undefined;
+    return {
+      broker: config.broker,
+      ...key,
+      destination,
+      ...(selector && { selector }),
+      state,
+      queue,
+    };
+  }
+
+  const durables = (await durableRows(stateStore).list()).map(({ value }) => {
+    const { consumer, takenBy, ending } = value;
+    const holder = connections.find(({ connection }) => connection === takenBy);
+    const state = hasSubscriber(value, holder?.consumers ?? []) ? "online" : "offline";
+    const queueName = getSubscriberQueueName(
+      getDurableConsumerQueue(consumer),
+      toDestination(consumer.destination),
+    );
+    return describe(consumer, consumer.durable, ending ? "removing" : state, queueName);
+  });
+  for (const consumer of config.consumers) {
+    const { durable, ownQueue } = consumer;
+    if (durable)
+      durables.push(
+        describe(consumer, durable, "declared", ownQueue ?? findBridgeQueue(config, durable)),
+      );
+  }
+  return durables;
+}
+
+function findBridgeQueue({ jmsBridges = [] }: BrokerConfig, key: DurableKey): string | undefined {
+  const bridge = jmsBridges.find(({ subscription }) => subscription === key.subscriptionName);
+  return bridge && key.clientID === "bridge" ? getBridgeInputQueue(bridge) : undefined;
+}
+
+function describeClient(
+  config: BrokerConfig,
+  { connection, refused, failures }: ConnectionRecord,
+  spec: ConsumerSpec,
+): ConsumerInfo {
+  const rejection = refused?.find(({ consumer }) => consumer === spec.id);
+  const failure = failures?.find(({ consumer }) => consumer === spec.id);
+  const failing = failure && {
+    messageId: failure.messageId,
+    deliveryCount: failure.deliveryCount,
+    error: failure.error,
+    hasLimit: Number.isFinite(
+      getDeliveryLimit(config.destinationPolicies ?? [], toDestination(failure.destination)),
+    ),
+  };
+  return {
+    ...describePresence(config, "client", {
+      ...spec,
+      holder: `${connection}/${spec.id}`,
+      count: 1,
+    }),
+    ...(spec.exclusive && { exclusive: true }),
+    ...(rejection && { rejected: rejection.why }),
+    ...(failing && { failing }),
+  };
+}
+
+function describePresence(
+  { broker }: BrokerConfig,
+  kind: ConsumerInfo["kind"],
+  { holder, destination, count, priority, selector, durable }: PresenceRecord,
+): ConsumerInfo {
+  return {
+    broker,
+    id: holder,
+    destination,
+    kind,
+    count,
+    priority,
+    ...(selector !== undefined && { selector }),
+    ...(durable && { durable: formatSubscriptionName(durable) }),
+  };
+}

@@ -1,0 +1,110 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { createEventSender } from "../../aws/sqs/events.ts";
+import { SpanMqError } from "../../client/shared/errors.ts";
+import { checkInteger } from "../../client/shared/validation.ts";
+import { linkRows, viewRows } from "../../core/broker/state/rows.ts";
+import type { NetworkConnector } from "../../core/config/broker-config.ts";
+import { viewPropagationMs } from "../../core/config/timing.ts";
+import type { LinkCommand, LinkRecord } from "../../core/link/link.ts";
+import { isForwarding } from "../../core/link/reported-state.ts";
+import type { LinkCommandOptions } from "../api.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { type AdminNetwork, openAnyBroker } from "../shared/network.ts";
+import type { LinkStatus } from "../types/status.ts";
+import { describeLink } from "./list.ts";
+
+const pollIntervalMs = 500;
+
+/** Sends a start or stop command to the link's sending broker, and waits for its effect. */
+export async function commandLink(
+  network: AdminNetwork,
+  name: string,
+  run: LinkCommand,
+  { timeoutMs = 120_000, onProgress }: LinkCommandOptions = {},
+): Promise<LinkStatus> {
+  checkInteger("timeoutMs", timeoutMs, 1);
+  const { broker, connector } = await findLink(network, name);
+  const { link } = connector;
+  const counter = await sendCommand(broker, connector, run);
+  const deadline = Date.now() + timeoutMs;
+  let status: LinkStatus | undefined;
+  do {
+    const record = (await linkRows(broker.stateStore).read(link))?.value;
+    if (record?.commanded && record.commanded.counter >= counter) {
+      if (record.commanded.run !== run)
+        throw new SpanMqError(
+          `a later "${record.commanded.run}" command for link ${link} replaced this one`,
+          { code: "LINK_COMMAND_FAILED" },
+        );
+      const previous = status;
+      status = describeLink(connector, record);
+      if (status.state !== previous?.state) onProgress?.(status);
+      if (await confirmEffect(broker, record, run)) return status;
+    }
+    await sleep(pollIntervalMs);
+  } while (Date.now() < deadline);
+  const progress = status
+    ? `its state is "${status.state}"`
+    : `broker ${connector.from} has not read the command`;
+  throw new SpanMqError(
+    `link ${link} did not ${run} within ${timeoutMs / 1_000} s: ${progress}. ` +
+      'The command still applies. Follow it with "spanmq status".',
+    { code: "TIMEOUT" },
+  );
+}
+
+async function findLink(
+  network: AdminNetwork,
+  name: string,
+): Promise<{ broker: AdminBroker; connector: NetworkConnector }> {
+  const owner = network.brokers.find(({ broker }) => String(name).startsWith(`${broker}:`));
+  const broker = await (owner ? network.open(owner.broker) : openAnyBroker(network));
+  const { connectors } = broker.config;
+  const connector = owner && connectors.find(({ link }) => link === name);
+  if (!connector) {
+    const links = connectors.map(({ link, to }) => `${link} (to ${to})`).join(", ") || "none";
+    throw new SpanMqError(`the network has no link ${name}: it has ${links}`, {
+      code: "INVALID_ARGUMENT",
+    });
+  }
+  if (connector.removed)
+    throw new SpanMqError(
+      `link ${name} is being removed: to keep it, deploy its connector without "removed"`,
+      { code: "LINK_COMMAND_FAILED" },
+    );
+  return { broker, connector };
+}
+
+/** Returns the command's counter, which exceeds the last one even if this clock is behind. */
+async function sendCommand(
+  { stateStore, addresses, sqs }: AdminBroker,
+  { link, from }: NetworkConnector,
+  run: LinkCommand,
+): Promise<number> {
+  const last = (await linkRows(stateStore).read(link))?.value.commanded?.counter ?? 0;
+  const counter = Math.max(Date.now(), last + 1);
+  const events = createEventSender({
+    addressResolver: async () => addresses,
+    sqs,
+    peerSqs: () => sqs,
+  });
+  await events.send([{ to: from, event: { event: "command", link, run, counter } }]);
+  return counter;
+}
+
+/** A stop is stored before the routing tables change, and dispatch caches those for a moment. */
+async function confirmEffect(
+  { stateStore }: AdminBroker,
+  record: LinkRecord,
+  run: LinkCommand,
+): Promise<boolean> {
+  if (run === "start") return isForwarding(record);
+  const isRouted = (await viewRows(stateStore).list())
+    .flatMap(({ value }) => value.candidates)
+    .some(
+      (candidate) =>
+        candidate.to === "link" && candidate.link === record.link && !candidate.stopped,
+    );
+  if (!isRouted) await sleep(viewPropagationMs);
+  return !isRouted;
+}

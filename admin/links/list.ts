@@ -1,0 +1,63 @@
+import { linkRows } from "../../core/broker/state/rows.ts";
+import type { NetworkConnector } from "../../core/config/broker-config.ts";
+import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import { createLinkRecord, isStopped, type LinkRecord } from "../../core/link/link.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
+import { countMessages } from "../shared/queues.ts";
+import type { BrokerFilter, LinkStatus, Listing } from "../types/status.ts";
+
+export async function listLinks(
+  network: AdminNetwork,
+  query: BrokerFilter = {},
+): Promise<Listing<LinkStatus>> {
+  const { items, unreachable } = await readBrokers(network, query, readLinkEnds);
+  return { items: mergeLinkEnds(items, query), unreachable };
+}
+
+/** Returns what one broker knows about its links. Only the sending end knows a link's state. */
+export async function readLinkEnds(broker: AdminBroker): Promise<readonly LinkStatus[]> {
+  const { config, addresses, stateStore } = broker;
+  const rows = await linkRows(stateStore).list();
+  const connectors = config.connectors.filter(({ from, to }) => [from, to].includes(config.broker));
+  return Promise.all(
+    connectors.map(async (connector): Promise<LinkStatus> => {
+      const { link, from, to } = connector;
+      const end = from === config.broker ? "undelivered" : "inbound";
+      const queues = listLinkLanes(connector).flatMap((fifo) => addresses[end](link, fifo) ?? []);
+      const messages = await countMessages(broker, queues);
+      if (end === "inbound") return { link, from, to, state: "unknown", inbound: messages };
+      return {
+        ...describeLink(connector, rows.find(({ id }) => id === link)?.value),
+        undelivered: messages,
+      };
+    }),
+  );
+}
+
+export function mergeLinkEnds(
+  ends: readonly LinkStatus[],
+  { broker }: BrokerFilter,
+): readonly LinkStatus[] {
+  const links = new Map<string, LinkStatus>();
+  for (const end of ends) {
+    const other = links.get(end.link);
+    links.set(end.link, end.state === "unknown" ? { ...end, ...other } : { ...other, ...end });
+  }
+  return [...links.values()]
+    .filter(({ from }) => broker === undefined || from === broker)
+    .sort((a, b) => a.link.localeCompare(b.link));
+}
+
+export function describeLink(
+  connector: NetworkConnector,
+  record: LinkRecord = createLinkRecord(connector.link),
+): LinkStatus {
+  const { link, from, to } = connector;
+  const { state, lag, answeredAt, commanded } = record;
+  const status = { link, from, to, state, ...(answeredAt > 0 && { lagMs: lag, answeredAt }) };
+  // The stored state hides a stop while the peer is silent, and on a broker of version 0.1.
+  if (!isStopped(record, connector)) return status;
+  if (connector.removed) return { ...status, state: "stopped", stoppedBy: "removal" };
+  return { ...status, state: "stopped", stoppedBy: commanded ? "command" : "autoStart" };
+}

@@ -1,0 +1,51 @@
+import { toReceivedMessage } from "../../client/consumer/message.ts";
+import { SpanMqError } from "../../client/shared/errors.ts";
+import { checkInteger, checkSelector } from "../../client/shared/validation.ts";
+import { minReceiveLimit } from "../../core/broker/backlog/browse.ts";
+import { hasSqsRedrive } from "../../core/config/redelivery.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import { compileSelector } from "../../core/selector/compile.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import type { AdminMessage, BrowseRequest } from "../types/messages.ts";
+import { decodeMessage, toAdminMessage } from "./decode.ts";
+import { type FoundQueue, findQueue } from "./find-queue.ts";
+import { QueueScan } from "./scan.ts";
+
+/** Consumers cannot receive the messages that a browse has read until it ends. */
+export const maxBrowsed = 1_000;
+
+/** Unlike the client's `browse`, this also lists expired and malformed messages. */
+export async function browse(
+  network: AdminNetwork,
+  request: BrowseRequest,
+): Promise<readonly AdminMessage[]> {
+  const { limit = 20 } = request;
+  checkInteger("limit", limit, 1, maxBrowsed);
+  const selector = checkSelector(request.selector);
+  const matches = selector === undefined ? () => true : compileSelector(selector);
+  const found = await findQueue(network, request);
+  checkBrowsable(found);
+  const { broker, queue, destination } = found;
+  const messages: AdminMessage[] = [];
+  for await (const records of new QueueScan(broker.sqs, queue.url).readBatches(maxBrowsed)) {
+    for (const record of records) {
+      const message =
+        decodeMessage(broker, record, destination) ??
+        decodeMessage(broker, { ...record, attributes: {} }, destination);
+      if (message && matches({ ...message, deliveryCount: record.receiveCount }))
+        messages.push(toAdminMessage(toReceivedMessage(message, record.receiveCount)));
+    }
+    if (messages.length >= limit) break;
+  }
+  return messages.sort((a, b) => a.timestamp - b.timestamp).slice(0, limit);
+}
+
+function checkBrowsable({ broker, destination, receiveLimit }: FoundQueue): void {
+  if (receiveLimit === undefined) return;
+  if (receiveLimit >= minReceiveLimit && !hasSqsRedrive(broker.config, destination)) return;
+  throw new SpanMqError(
+    `${toDestinationKey(destination)} dead-letters a message after ${receiveLimit} receives, ` +
+      'and browsing counts as one. "spanmq dlq show" lists the messages that have failed.',
+    { code: "BROWSE_UNSAFE" },
+  );
+}

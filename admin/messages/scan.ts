@@ -1,0 +1,91 @@
+import { ReceiveMessageCommand, type SQSClient } from "@aws-sdk/client-sqs";
+import { maxBatchEntries } from "../../aws/shared/batches.ts";
+import { systemAttributes, toTransportRecord } from "../../aws/shared/codec.ts";
+import { deleteBatch } from "../../aws/sqs/messages.ts";
+import { changeVisibility } from "../../aws/sqs/visibility.ts";
+import type { BacklogRecord } from "../../core/ports/queues.ts";
+
+export interface ScannedRecord extends BacklogRecord {
+  /** The queue from which an SQS redrive policy moved the message. */
+  readonly sourceArn: string | undefined;
+}
+
+const visibilitySeconds = 60;
+const extendAfterMs = 20_000;
+
+/**
+ * Reads through a queue. SQS cannot peek, so the scan hides each message until it is deleted or the
+ * scan ends.
+ *
+ * Crash window: hidden messages reappear within a minute.
+ */
+export class QueueScan {
+  readonly #sqs: SQSClient;
+  readonly #url: string;
+  /** The latest receipt handle of each hidden message, by its SQS id. */
+  readonly #receipts = new Map<string, string>();
+  /** True once SQS has had no more messages to return. */
+  reachedEnd = false;
+
+  constructor(sqs: SQSClient, url: string) {
+    this.#sqs = sqs;
+    this.#url = url;
+  }
+
+  /** Yields each message once. Leaving the loop makes the remaining messages visible again. */
+  async *readBatches(
+    maxHidden: number,
+    signal?: AbortSignal,
+  ): AsyncGenerator<readonly ScannedRecord[]> {
+    let extendedAt = Date.now();
+    try {
+      while (this.#receipts.size < maxHidden && !signal?.aborted) {
+        if (Date.now() - extendedAt > extendAfterMs) {
+          await this.#setVisibility(visibilitySeconds);
+          extendedAt = Date.now();
+        }
+        const records = await this.#receive();
+        this.reachedEnd = records.length === 0;
+        if (this.reachedEnd) return;
+        const unseen = records.filter(({ id }) => !this.#receipts.has(id));
+        for (const { id, receipt } of records) this.#receipts.set(id, receipt);
+        yield unseen;
+      }
+    } finally {
+      await this.#setVisibility(0);
+    }
+  }
+
+  /** Deletes messages of the current batch. Returns those that may still be in the queue. */
+  async delete(records: readonly ScannedRecord[]): Promise<readonly ScannedRecord[]> {
+    if (records.length === 0) return [];
+    const receipts = records.map(({ receipt }) => receipt);
+    const response = await deleteBatch(this.#sqs, this.#url, receipts).catch(() => undefined);
+    for (const { Id } of response?.Successful ?? [])
+      this.#receipts.delete(records[Number(Id)]?.id ?? "");
+    return records.filter(({ id }) => this.#receipts.has(id));
+  }
+
+  async #receive(): Promise<readonly ScannedRecord[]> {
+    const command = new ReceiveMessageCommand({
+      QueueUrl: this.#url,
+      MaxNumberOfMessages: maxBatchEntries,
+      // A short poll samples only some SQS servers, and can miss messages.
+      WaitTimeSeconds: 1,
+      VisibilityTimeout: visibilitySeconds,
+      MessageAttributeNames: ["All"],
+      MessageSystemAttributeNames: [...systemAttributes, "DeadLetterQueueSourceArn"],
+    });
+    const { Messages = [] } = await this.#sqs.send(command);
+    return Messages.map((message) => ({
+      ...toTransportRecord(message),
+      receipt: message.ReceiptHandle ?? "",
+      sourceArn: message.Attributes?.DeadLetterQueueSourceArn,
+    }));
+  }
+
+  #setVisibility(seconds: number): Promise<void> {
+    const changes = [...this.#receipts.values()].map((receipt) => ({ receipt, seconds }));
+    return changeVisibility(this.#sqs, this.#url, changes);
+  }
+}

@@ -1,0 +1,82 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "../../client/connect.ts";
+import { SpanMqError } from "../../client/shared/errors.ts";
+import { checkSelector } from "../../client/shared/validation.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { parseName } from "../shared/names.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import { readQueue } from "../shared/queues.ts";
+import type { TailRequest } from "../types/messages.ts";
+import { browse, maxBrowsed } from "./browse.ts";
+import { toAdminMessage } from "./decode.ts";
+import { findQueue } from "./find-queue.ts";
+
+const pollIntervalMs = 2_000;
+/** New messages can replace old ones without changing the depth. */
+const rescanAfterMs = 30_000;
+const maxRememberedIds = 100_000;
+
+export async function tail(network: AdminNetwork, request: TailRequest): Promise<void> {
+  checkSelector(request.selector);
+  // A subscription to a composite that includes a queue would consume that queue's messages.
+  const isTopic = splitComposite(parseName(request.destination)).every(
+    ({ kind }) => kind === "topic",
+  );
+  await (isTopic ? tailTopic(network, request) : tailQueue(network, request));
+}
+
+async function tailTopic(
+  network: AdminNetwork,
+  { broker, destination, selector, signal, onMessage, onReady }: TailRequest,
+): Promise<void> {
+  const connection = await connect((await network.open(broker)).options);
+  try {
+    await connection.subscribe(
+      destination,
+      async (message) => {
+        if (!signal.aborted) await onMessage(toAdminMessage(message));
+      },
+      { concurrency: 1, ...(selector !== undefined && { selector }) },
+    );
+    // An unreachable peer keeps the subscription from being ready, but other messages still arrive.
+    await connection.ready({ signal }).catch((error: SpanMqError) => {
+      if (!signal.aborted && error.code !== "TIMEOUT") throw error;
+    });
+    if (!signal.aborted) onReady?.();
+    while (!signal.aborted) await pause(signal);
+  } finally {
+    await connection.close();
+  }
+}
+
+/** Each browse raises the receive counts, so this browses mainly when the depth has changed. */
+async function tailQueue(network: AdminNetwork, request: TailRequest): Promise<void> {
+  const { signal, onMessage, onReady } = request;
+  const { broker, queue, receiveLimit } = await findQueue(network, request);
+  if (receiveLimit !== undefined)
+    throw new SpanMqError(
+      `${request.destination} dead-letters a message after ${receiveLimit} receives, and a tail ` +
+        'receives it repeatedly. Use "spanmq browse" or "spanmq dlq show".',
+      { code: "BROWSE_UNSAFE" },
+    );
+  onReady?.();
+  const seen = new Set<string>();
+  let lastScan = { waiting: 0, at: 0 };
+  for (; !signal.aborted; await pause(signal)) {
+    const { waiting } = (await readQueue(broker, queue)).depth;
+    if (waiting === lastScan.waiting && Date.now() - lastScan.at < rescanAfterMs) continue;
+    lastScan = { waiting, at: Date.now() };
+    if (waiting === 0) continue;
+    if (seen.size > maxRememberedIds) seen.clear();
+    for (const message of await browse(network, { ...request, limit: maxBrowsed })) {
+      const key = `${message.id}|${message.deadLetterId}`;
+      if (!seen.has(key) && !signal.aborted) await onMessage(message);
+      seen.add(key);
+    }
+  }
+}
+
+/** Returns early, without an error, if the signal aborts. */
+function pause(signal: AbortSignal): Promise<void> {
+  return sleep(pollIntervalMs, undefined, { signal }).catch(() => {});
+}

@@ -1,0 +1,27 @@
+import { parseDestinationOrThrow } from "../../client/producer/message.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { type Destination, parseDestination } from "../../core/destination/destination.ts";
+import { compileFilter } from "../../core/destination/filter.ts";
+
+/** Parses an operator's destination or pattern. A bare name is a queue. */
+export function parseName(text: string): Destination {
+  return parseDestinationOrThrow(text, /^topic:/i.test(text) ? "topic" : "queue");
+}
+
+/**
+ * Tests destination keys against a name or pattern. A key can be a consumer's pattern too. Text
+ * without a prefix matches both queues and topics, and no text matches everything.
+ */
+export function createNameMatcher(text: string | undefined): (key: string) => boolean {
+  if (text === undefined) return () => true;
+  const wanted = (text.includes("://") ? [text] : [text, `topic://${text}`]).map(parseName);
+  const filters = wanted.map(compileFilter);
+  return (key) => {
+    const candidate = parseDestination(key);
+    if ("fault" in candidate) return false;
+    return (
+      filters.some((matches) => splitComposite(candidate).some(matches)) ||
+      wanted.some(compileFilter(candidate))
+    );
+  };
+}

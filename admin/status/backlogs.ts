@@ -1,0 +1,70 @@
+import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { drainRows } from "../../core/broker/state/rows.ts";
+import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { isDeadLetterDestination } from "../../core/policy/policy.ts";
+import { buildClientPresence } from "../../core/presence/consumers.ts";
+import type { ConnectionRecord } from "../../core/presence/presence.ts";
+import { readDurables } from "../destinations/consumers.ts";
+import type { KnownDestination } from "../destinations/list.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { getErrorText } from "../shared/network.ts";
+import { type QueueReading, readQueue } from "../shared/queues.ts";
+
+interface ConsumerQueue {
+  readonly destination: string;
+  readonly consumer?: string;
+  readonly queue: QueueEndpoint;
+}
+
+export interface MeasuredQueue extends ConsumerQueue, Partial<QueueReading> {
+  readonly error?: string;
+}
+
+/** Lists the queues that consumers read, starting with those most likely to hold messages. */
+export async function listConsumerQueues(
+  broker: AdminBroker,
+  destinations: readonly KnownDestination[],
+  connections: readonly ConnectionRecord[],
+): Promise<readonly ConsumerQueue[]> {
+  const { stateStore, addresses, config } = broker;
+  const [drains, durables] = await Promise.all([
+    drainRows(stateStore).list(),
+    readDurables(broker, connections),
+  ]);
+  const presences = connections.flatMap((connection) => buildClientPresence(connection, 0));
+  const queues = new Map<string, ConsumerQueue>();
+  function add(destination: string, queue: QueueEndpoint, consumer?: string): void {
+    queues.set(queue.arn, { destination, queue, ...(consumer && { consumer }) });
+  }
+  for (const { key, destination } of destinations)
+    if (
+      destination.kind === "queue" &&
+      !isDeadLetterDestination(config.destinationPolicies, destination)
+    )
+      add(key, addresses.queueOf({ to: "queue", destination }));
+  for (const { destination, holder, ownQueue } of presences)
+    if (ownQueue) add(destination, addresses.queueOf({ to: "own-queue", queue: ownQueue }), holder);
+  for (const durable of durables)
+    if (durable.queue) add(durable.destination, durable.queue, formatSubscriptionName(durable));
+
+  const ranks = new Map<string, number>();
+  for (const { destination } of [...presences, ...durables, ...config.consumers])
+    ranks.set(destination, 1);
+  for (const { id, value } of drains)
+    if (value.reading?.isEmpty === false || value.round?.left) ranks.set(id, 2);
+  return [...queues.values()].sort(
+    (a, b) => (ranks.get(b.destination) ?? 0) - (ranks.get(a.destination) ?? 0),
+  );
+}
+
+/** One queue that the operator cannot read must not hide the rest of the broker. */
+export async function measureQueue(
+  broker: AdminBroker,
+  entry: ConsumerQueue,
+): Promise<MeasuredQueue> {
+  try {
+    return { ...entry, ...(await readQueue(broker, entry.queue)) };
+  } catch (error) {
+    return { ...entry, error: getErrorText(error) };
+  }
+}

@@ -1,0 +1,179 @@
+import { countConsumers } from "../destinations/consumers.ts";
+import { createNameMatcher } from "../shared/names.ts";
+import { sumDepth } from "../shared/queues.ts";
+import type { ConsumerInfo } from "../types/destinations.ts";
+import type {
+  BridgeInfo,
+  BrokerStatus,
+  DeadLetterQueue,
+  LinkStatus,
+  Problem,
+  UnreachableBroker,
+} from "../types/status.ts";
+import type { MeasuredQueue } from "./backlogs.ts";
+
+/** Everything that `status` has read from one broker. */
+export interface BrokerReport {
+  readonly status: BrokerStatus;
+  readonly links: readonly LinkStatus[];
+  readonly bridges: readonly BridgeInfo[];
+  readonly consumers: readonly ConsumerInfo[];
+  readonly queues: readonly MeasuredQueue[];
+  readonly deadLetters: readonly DeadLetterQueue[];
+}
+
+type Finding = Pick<Problem, "severity" | "message" | "command"> | undefined;
+
+/** Probes are a minute apart. A broker that still runs reports an interruption before this. */
+const staleProbeMs = 300_000;
+
+/** Returns the errors, and then the warnings. */
+export function findProblems(
+  reports: readonly BrokerReport[],
+  unreachable: readonly UnreachableBroker[],
+  now: number,
+): readonly Problem[] {
+  const problems: Problem[] = [];
+  function add(broker: string, kind: Problem["kind"], finding: Finding): void {
+    if (finding) problems.push({ kind, broker, ...finding });
+  }
+  for (const { broker, region, error } of unreachable)
+    add(
+      broker,
+      "broker",
+      toError(`Broker ${broker} (${region}) is unreachable: ${error}`, [
+        "status",
+        "--broker",
+        broker,
+      ]),
+    );
+  for (const report of reports) {
+    const { broker } = report.status;
+    add(broker, "broker", checkBroker(report.status));
+    for (const link of report.links) add(broker, "link", checkLink(link, now));
+    for (const bridge of report.bridges) add(broker, "bridge", checkBridge(bridge));
+    for (const consumer of report.consumers) add(broker, "handler", checkHandler(consumer, report));
+    for (const queue of report.deadLetters) add(broker, "dead-letters", checkDeadLetters(queue));
+    for (const queue of report.queues) add(broker, "backlog", checkBacklog(queue, report));
+  }
+  return problems.sort((a, b) => a.severity.localeCompare(b.severity));
+}
+
+function checkBroker({ broker, state, unreadQueues }: BrokerStatus): Finding {
+  const command = ["destinations", "--broker", broker];
+  if (state === "closing") return toError(`Broker ${broker} is being destroyed.`, command);
+  if (unreadQueues === 0) return undefined;
+  return toWarning(`${unreadQueues} of the queues at ${broker} were not measured.`, command);
+}
+
+function checkLink(
+  { link, from, to, state, stoppedBy, answeredAt }: LinkStatus,
+  now: number,
+): Finding {
+  const start = ["link", "start", link];
+  const list = ["link", "list"];
+  const checkPeer = ["status", "--broker", to];
+  if (stoppedBy === "removal") return toWarning(`Link ${link} is being removed.`, list);
+  if (stoppedBy === "autoStart")
+    return toWarning(`Link ${link} is stopped, because its autoStart is false.`, start);
+  switch (state) {
+    case "stopped":
+      return toError(
+        `Link ${link} was stopped, so it forwards nothing from ${from} to ${to}.`,
+        start,
+      );
+    case "waiting for peer":
+      return toError(
+        `Link ${link} gets no answer from ${to}. Check that ${to} is deployed with this link.`,
+        checkPeer,
+      );
+    case "interrupted":
+      return toError(
+        `Link ${link} cannot send to ${to}. It resumes when ${to} answers.`,
+        checkPeer,
+      );
+    case "configuration differs":
+      return toError(
+        `The ends of link ${link} differ. Deploy ${from} and ${to} from the same file.`,
+        list,
+      );
+    case "starting":
+      return toWarning(`Link ${link} is still starting.`, list);
+    default:
+      if (answeredAt === undefined || now - answeredAt < staleProbeMs) return undefined;
+      return toError(
+        `Link ${link} is no longer probed. Read the log of the control function at ${from}.`,
+        list,
+      );
+  }
+}
+
+function checkBridge({ name, status, error }: BridgeInfo): Finding {
+  const inspect = ["bridge", "status", name];
+  if (!status) return toError(`Bridge ${name} did not report its state: ${error}`, inspect);
+  const { state, lastError } = status;
+  if (state === "running") return undefined;
+  const message = `Bridge ${name} ${state === "failed" ? "has" : "is"} ${state}${lastError ? `: ${lastError}` : "."}`;
+  if (state === "paused") return toWarning(message, ["bridge", "resume", name]);
+  return toError(message, state === "retrying" ? inspect : ["bridge", "start", name]);
+}
+
+function checkHandler(
+  { broker, destination, failing }: ConsumerInfo,
+  { queues, status }: BrokerReport,
+): Finding {
+  if (!failing) return undefined;
+  // A client's report outlasts a message that was purged, dead-lettered or handled elsewhere.
+  const matches = createNameMatcher(destination);
+  const sources = queues.filter((queue) => matches(queue.destination));
+  const isEmpty = sources.every(({ depth }) => depth && sumDepth(depth) === 0);
+  if (isEmpty && sources.length > 0 && status.unreadQueues === 0) return undefined;
+  const { messageId, deliveryCount, error, hasLimit } = failing;
+  const message =
+    `A handler of ${destination} at ${broker} failed on delivery ${deliveryCount} ` +
+    `of message ${messageId} (${error}).`;
+  const command = ["consumers", destination, "--broker", broker];
+  return hasLimit
+    ? toWarning(`${message} Its redelivery policy limits the retries.`, command)
+    : toError(`${message} Without a redelivery limit, the message keeps returning.`, command);
+}
+
+function checkDeadLetters({ broker, queue, messages, error }: DeadLetterQueue): Finding {
+  const command = ["dlq", "show", queue, "--broker", broker];
+  if (error)
+    return toWarning(`Dead-letter queue ${queue} at ${broker} cannot be read: ${error}`, command);
+  if (messages === 0) return undefined;
+  return toError(
+    `Dead-letter queue ${queue} at ${broker} holds ${formatCount(messages)}.`,
+    command,
+  );
+}
+
+function checkBacklog(
+  { destination, consumer, depth, error }: MeasuredQueue,
+  { status: { broker }, consumers }: BrokerReport,
+): Finding {
+  if (!depth)
+    return toWarning(`${destination} at ${broker} cannot be read: ${error}`, [
+      "destinations",
+      destination,
+    ]);
+  if (depth.waiting === 0 || consumer || countConsumers(consumers, destination) > 0)
+    return undefined;
+  return toWarning(
+    `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where it has no consumer.`,
+    ["consumers", destination],
+  );
+}
+
+function formatCount(messages: number): string {
+  return messages === 1 ? "1 message" : `${messages} messages`;
+}
+
+function toError(message: string, command: readonly string[]): Finding {
+  return { severity: "error", message, command };
+}
+
+function toWarning(message: string, command: readonly string[]): Finding {
+  return { severity: "warning", message, command };
+}

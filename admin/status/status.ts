@@ -1,0 +1,107 @@
+import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
+import { checkInteger } from "../../client/shared/validation.ts";
+import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
+import type { StatusOptions } from "../api.ts";
+import { readBridges } from "../bridges/list.ts";
+import { measureDeadLetterQueues } from "../dead-letters/queues.ts";
+import { readConnections, readConsumers } from "../destinations/consumers.ts";
+import { readDestinations } from "../destinations/list.ts";
+import { mergeLinkEnds, readLinkEnds } from "../links/list.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
+import { countMessages, sumDepth } from "../shared/queues.ts";
+import type { Backlog, BrokerStatus, NetworkStatus } from "../types/status.ts";
+import { listConsumerQueues, measureQueue } from "./backlogs.ts";
+import { type BrokerReport, findProblems } from "./problems.ts";
+
+export async function readStatus(
+  network: AdminNetwork,
+  options: StatusOptions = {},
+): Promise<NetworkStatus> {
+  const { maxQueues = 100 } = options;
+  checkInteger("maxQueues", maxQueues, 0);
+  const { items: reports, unreachable } = await readBrokers(
+    network,
+    options,
+    async (broker): Promise<BrokerReport[]> => {
+      const [contents, links, bridges] = await Promise.all([
+        readContents(broker, maxQueues),
+        readLinkEnds(broker),
+        readBridges(broker, network),
+      ]);
+      return [{ ...contents, links, bridges }];
+    },
+  );
+  const checkedAt = Date.now();
+  const problems = findProblems(reports, unreachable, checkedAt);
+  return {
+    network: network.name,
+    checkedAt,
+    healthy: problems.every(({ severity }) => severity !== "error"),
+    problems,
+    brokers: reports.map(({ status }) => status),
+    unreachable,
+    links: mergeLinkEnds(
+      reports.flatMap(({ links }) => links),
+      options,
+    ),
+    bridges: reports.flatMap(({ bridges }) => bridges),
+    backlogs: reports.flatMap(listBacklogs).sort((a, b) => sumDepth(b.depth) - sumDepth(a.depth)),
+    deadLetters: reports
+      .flatMap(({ deadLetters }) => deadLetters)
+      .filter(({ messages }) => messages > 0),
+  };
+}
+
+async function readContents(
+  broker: AdminBroker,
+  maxQueues: number,
+): Promise<Omit<BrokerReport, "links" | "bridges">> {
+  const {
+    config,
+    record,
+    addresses: { own },
+  } = broker;
+  const ingress = hasFifoIngress(config)
+    ? [own.ingressQueue, own.ingressFifoQueue]
+    : [own.ingressQueue];
+  const [destinations, connections, unrouted] = await Promise.all([
+    readDestinations(broker),
+    readConnections(broker),
+    countMessages(
+      broker,
+      ingress.map((name) => getQueueEndpoint(own, name)),
+    ),
+  ]);
+  const [consumers, candidates] = await Promise.all([
+    readConsumers(broker, connections),
+    listConsumerQueues(broker, destinations, connections),
+  ]);
+  const queues = await Promise.all(
+    candidates.slice(0, maxQueues).map((queue) => measureQueue(broker, queue)),
+  );
+  const status: BrokerStatus = {
+    broker: config.broker,
+    region: own.location.region,
+    state: record.closing === undefined ? "running" : "closing",
+    deployedAt: record.version,
+    destinations: destinations.length,
+    connections: connections.length,
+    unrouted,
+    unreadQueues: candidates.length - queues.length,
+  };
+  return {
+    status,
+    consumers,
+    queues,
+    deadLetters: await measureDeadLetterQueues(broker, destinations, queues),
+  };
+}
+
+function listBacklogs({ status: { broker }, queues }: BrokerReport): readonly Backlog[] {
+  return queues.flatMap(({ destination, consumer, depth }) =>
+    depth && sumDepth(depth) > 0
+      ? { broker, destination, ...(consumer && { consumer }), depth }
+      : [],
+  );
+}
