@@ -16,7 +16,7 @@ import type {
   SourceDelivery,
 } from "../../core/jms-bridge/runner/provider.ts";
 import { describeFailure } from "../../core/jms-bridge/runner/session.ts";
-import { withDeadLetterReason, withoutReason } from "../../core/message/dead-letter.ts";
+import { isRedriven, withDeadLetterReason, withoutReason } from "../../core/message/dead-letter.ts";
 import { type ConsumedContext, decodeConsumed } from "../../core/message/decode/decode.ts";
 import type { Message, TransportRecord } from "../../core/message/message.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
@@ -161,7 +161,9 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
     const decoded = decodeConsumed(record, decoding);
     if (decoded.arrival !== "message")
       return toUndecodable(record, "why" in decoded ? decoded.why : decoded.arrival);
-    const { message } = decoded;
+    // Moving a dead letter back is deliberate, so it does not count as a loop.
+    const { bridgeTrail: _trail, ...withoutTrail } = decoded.message;
+    const message = isRedriven(record) ? withoutTrail : decoded.message;
     return {
       message: toBridgeMessage(message),
       // The copies for a composite destination share an id, and a wildcard source gets several.

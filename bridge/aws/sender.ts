@@ -39,6 +39,7 @@ interface Entry {
 export function createSender(options: SenderOptions): TargetConnection {
   const limit = pLimit(maxConcurrentSends);
   let isClosed = false;
+  let lastResponseAt = 0;
 
   async function sendWave(wave: readonly Entry[]): Promise<readonly TargetResult[]> {
     const results = await mapSelected(
@@ -46,6 +47,7 @@ export function createSender(options: SenderOptions): TargetConnection {
       ({ outgoing }) => (isClosed ? undefined : outgoing),
       (messages) => sendAndClassify(options, messages),
     );
+    lastResponseAt = Date.now();
     return wave.map(({ rejection }, index) => results[index] ?? rejection ?? closedResult);
   }
 
@@ -63,8 +65,8 @@ export function createSender(options: SenderOptions): TargetConnection {
     deduplicates: options.isFifo,
     pipelined: !options.isFifo,
     send: (messages) => limit(sendInOrder, messages),
-    // Each AWS call has its own timeout, and a large FIFO batch needs many calls in a row.
-    isBlocked: () => options.isFifo,
+    // A large FIFO batch needs many calls in a row. It may go on for as long as AWS responds.
+    isBlocked: () => Date.now() - lastResponseAt < sendCallLimits.requestTimeout,
     async close() {
       isClosed = true;
       options.close();
