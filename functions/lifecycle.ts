@@ -20,7 +20,7 @@ interface LifecyclePorts extends TeardownPorts, DynamicResourcePorts {
   readonly protection: DeletionProtection & { enable(): Promise<void> };
 }
 
-interface Response {
+export interface Response {
   readonly PhysicalResourceId: string;
   /** The values of `Fn::GetAtt`. */
   readonly Data?: Readonly<Record<string, string>>;
