@@ -79,8 +79,9 @@ export async function startMiniStackCloud(command: string): Promise<Cloud> {
     account,
     clientsFor: (region) => clientsFor(endpoints, region),
     environmentFor: (region) => environmentFor(endpoints, region),
+    // An empty app keeps the CDK from synthesising the example first.
     bootstrap: (regions) =>
-      cdk("bootstrap", ...regions.map((region) => `aws://${account}/${region}`)),
+      cdk("bootstrap", "--app", "", ...regions.map((region) => `aws://${account}/${region}`)),
     deploy: async (input) => {
       const cached = assemblies.get(input);
       const assembly = cached ?? join(folder, `assembly-${assemblies.size}`);

@@ -1,0 +1,30 @@
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { readNetwork } from "../../infra/config/read-network.ts";
+import { buildNetwork } from "../../infra/stack/build-network.ts";
+import { getPythonVersion, installPythonTool } from "../support/e2e/install.ts";
+import { anApp } from "../support/template/networks.ts";
+import { production } from "../support/template/production.ts";
+
+const otherPartitions = {
+  network: "other",
+  brokers: { gov: { region: "us-gov-west-1" }, cn: { region: "cn-north-1" } },
+};
+/** The CDK lists a dependency even if a reference already implies it. */
+const redundantDependsOn = "W3005";
+
+test("cfn-lint accepts the templates in their regions", async ({ skip }) => {
+  skip(!process.env.CI && !(await getPythonVersion()), "cfn-lint needs Python.");
+  const command = await installPythonTool("cfn-lint", "1.64.0");
+  const app = anApp();
+  for (const input of [production, otherPartitions]) buildNetwork(app, readNetwork(input));
+  const { stacks } = app.synth();
+  expect(stacks).toHaveLength(4);
+  for (const { templateFullPath, environment, stackName } of stacks) {
+    const flags = ["--regions", environment.region, "--ignore-checks", redundantDependsOn];
+    const { status, stdout, stderr } = spawnSync(command, [templateFullPath, ...flags]);
+    expect
+      .soft({ status, output: `${stdout}${stderr}` }, stackName)
+      .toEqual({ status: 0, output: "" });
+  }
+});

@@ -1,0 +1,153 @@
+import { realpathSync } from "node:fs";
+import { DescribeTableCommand } from "@aws-sdk/client-dynamodb";
+import { InvokeCommand } from "@aws-sdk/client-lambda";
+import { ListSubscriptionsByTopicCommand, PublishCommand } from "@aws-sdk/client-sns";
+import {
+  DeleteMessageCommand,
+  ListQueuesCommand,
+  ReceiveMessageCommand,
+  SendMessageCommand,
+  SetQueueAttributesCommand,
+} from "@aws-sdk/client-sqs";
+import { expect, test } from "vitest";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { getBrokerAddresses } from "../../core/destination/addresses.ts";
+import { brokerId } from "../../core/ids.ts";
+import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
+import { prepareMiniStack } from "../support/e2e/may-run.ts";
+import { startTraffic } from "../support/e2e/traffic.ts";
+import { extractRelease, hasHistory, release } from "../support/release.ts";
+import { scratchFolder } from "../support/scratch-folder.ts";
+
+const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
+const polling = { timeout: 150_000, interval: 250 };
+
+const common = { queues: ["declared"], topics: ["prices"], subscriptionGrace: 0 };
+const brokers = {
+  us: { ...common, region: regions.us, consumers: [{ destination: "to.us" }] },
+  eu: { ...common, region: regions.eu, consumers: [{ destination: "to.eu" }] },
+};
+const before: NetworkInput = {
+  network: "up",
+  brokers,
+  links: ["us <-> eu"],
+  jmsBridges: [
+    {
+      name: "archive",
+      source: { broker: "eu", destination: "topic://prices" },
+      target: { broker: "eu", destination: "queue://archive" },
+      qualityOfServiceMode: "DUPLICATES_OK",
+    },
+  ],
+};
+/** The upgrade also declares a queue that the released broker created on first use. */
+const after: NetworkInput = {
+  ...before,
+  brokers: {
+    ...brokers,
+    eu: { ...brokers.eu, queues: ["declared", "late"], adoptedDestinations: ["late"] },
+  },
+};
+
+test("upgrading one region at a time under traffic loses no message", async (context) => {
+  context.skip(!hasHistory, `The git history does not contain the release, commit ${release}.`);
+  const prepared = await prepareMiniStack(process.env);
+  if ("why" in prepared) return context.skip(prepared.why);
+  const cloud = await startMiniStackCloud(prepared.command);
+  context.onTestFinished(() => cloud.stop());
+  const upgrade = await deployRelease(cloud);
+  const [us, eu] = [openBroker(cloud, "us"), openBroker(cloud, "eu")];
+
+  // Unlike Lambda, MiniStack kills running invocations when it updates a function. Their messages
+  // would stay invisible for six minutes.
+  for (const broker of [us, eu]) await broker.shortenVisibility();
+  // The link from us may have started before eu existed. A tick retries it.
+  await us.tick();
+  await expect.poll(() => us.listSubscriptions("prices"), polling).not.toEqual([]);
+  for (const broker of [us, eu])
+    for (const queue of ["declared", "late"]) await broker.send(queue, `waiting in ${queue}`);
+  const traffic = startTraffic({
+    "us to eu": { send: (body) => us.send("to.eu", body), receive: () => eu.receive("to.eu") },
+    "eu to us": { send: (body) => eu.send("to.us", body), receive: () => us.receive("to.us") },
+    bridged: { send: (body) => us.publish("prices", body), receive: () => eu.receive("archive") },
+  });
+  context.onTestFinished(() => traffic.stop());
+  async function expectNewMessagesToArrive(): Promise<void> {
+    const count = traffic.listSent().length;
+    await expect.poll(() => traffic.listSent().length, polling).toBeGreaterThan(count + 3);
+    const sent = traffic.listSent();
+    await expect.poll(() => traffic.listMissing(sent), polling).toEqual([]);
+  }
+
+  await expectNewMessagesToArrive();
+  for (const broker of ["us", "eu"]) {
+    await cloud.deployStack(upgrade, `spanmq-up-${broker}`);
+    await expectNewMessagesToArrive();
+  }
+  await traffic.stopSending();
+  await expect.poll(() => traffic.listMissing(traffic.listSent()), polling).toEqual([]);
+  for (const broker of [us, eu]) {
+    for (const queue of ["declared", "late"])
+      await expect.poll(() => broker.receive(queue), polling).toEqual([`waiting in ${queue}`]);
+    expect(await broker.isProtected()).toBe(true);
+  }
+});
+
+/** Deploys the released version, and returns the cloud assembly of the current one. */
+async function deployRelease(cloud: Cloud): Promise<string> {
+  const checkout = realpathSync(scratchFolder());
+  extractRelease(checkout);
+  const [released] = await Promise.all([
+    cloud.synthesise(before, checkout),
+    cloud.bootstrap(Object.values(regions)),
+  ]);
+  const [current] = await Promise.all([
+    cloud.synthesise(after),
+    cloud.deployStack(released, "spanmq-up-*"),
+  ]);
+  return current;
+}
+
+function openBroker(cloud: Cloud, id: keyof typeof regions) {
+  const location = { id: brokerId(id), region: regions[id], account: cloud.account };
+  const names = getBrokerAddresses("up", location, sha256);
+  const { sqs, sns, lambda, dynamodb } = cloud.clientsFor(location.region);
+  const toArn = (topic: string) => names.topicArn(names.topic(topic));
+  return {
+    send: (queue: string, MessageBody: string) =>
+      sqs.send(
+        new SendMessageCommand({
+          QueueUrl: names.queueUrl(names.ingressQueue),
+          MessageBody,
+          MessageAttributes: { destination: { DataType: "String", StringValue: queue } },
+        }),
+      ),
+    publish: (topic: string, Message: string) =>
+      sns.send(new PublishCommand({ TopicArn: toArn(topic), Message })),
+    receive: async (queue: string) => {
+      const QueueUrl = names.queueUrl(names.queue(queue));
+      const command = new ReceiveMessageCommand({ QueueUrl, MaxNumberOfMessages: 10 });
+      const { Messages = [] } = await sqs.send(command);
+      for (const { ReceiptHandle } of Messages)
+        await sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }));
+      return Messages.map(({ Body = "" }) => Body);
+    },
+    listSubscriptions: async (topic: string) => {
+      const command = new ListSubscriptionsByTopicCommand({ TopicArn: toArn(topic) });
+      return (await sns.send(command)).Subscriptions ?? [];
+    },
+    shortenVisibility: async () => {
+      const command = new ListQueuesCommand({ QueueNamePrefix: names.prefix });
+      const Attributes = { VisibilityTimeout: "10" };
+      for (const QueueUrl of (await sqs.send(command)).QueueUrls ?? [])
+        await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));
+    },
+    tick: () =>
+      lambda.send(new InvokeCommand({ FunctionName: names.controlRole, Payload: '{"tick":true}' })),
+    isProtected: async () => {
+      const command = new DescribeTableCommand({ TableName: names.stateTable });
+      return (await dynamodb.send(command)).Table?.DeletionProtectionEnabled;
+    },
+  };
+}
