@@ -1,6 +1,12 @@
 import { inspect } from "node:util";
 import { Command, CommanderError } from "commander";
 import { packageFile } from "../infra/package-files.ts";
+import { addConsumerCommands } from "./admin/consumers.ts";
+import { addDestinationsCommand } from "./admin/destinations.ts";
+import { addDlqCommand } from "./admin/dlq.ts";
+import { addLinkCommand } from "./admin/link.ts";
+import { addMessageCommands } from "./admin/messages.ts";
+import { addStatusCommand } from "./admin/status.ts";
 import { addBridgeCommand } from "./commands/bridge.ts";
 import { addCheckCommand } from "./commands/check.ts";
 import { addDemoCommand } from "./commands/demo.ts";
@@ -19,7 +25,9 @@ Examples:
   spanmq receive --local --broker eu queue://orders.new
   spanmq send --local --broker us queue://orders.new hello
 
-Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 receive timed out.
+If messages do not arrive or keep failing, start with "spanmq status".
+
+Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 timed out.
 Set SPANMQ_DEBUG=1 to see stack traces.`;
 
 /**
@@ -56,6 +64,12 @@ function createProgram(): Command {
   addLocalCommand(program);
   addSendCommand(program);
   addReceiveCommand(program);
+  addStatusCommand(program);
+  addDestinationsCommand(program);
+  addConsumerCommands(program);
+  addMessageCommands(program);
+  addDlqCommand(program);
+  addLinkCommand(program);
   addBridgeCommand(program);
   return program;
 }

@@ -1,4 +1,5 @@
 import { SpanMqError } from "../../client/shared/errors.ts";
+import { getAmqpAddress } from "../../core/config/amqp/url.ts";
 import type { BridgeEnd, JmsBridgeConfig } from "../../core/config/jms-bridge.ts";
 import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
@@ -56,6 +57,7 @@ function openBridge({ setup, config }: AdminBroker, name: string): BridgeControl
 }
 
 function describeEnd(end: BridgeEnd): BridgeEndInfo {
+  if (end.amqp) return { address: getAmqpAddress(end.amqp) };
   return end.arn === undefined
     ? { broker: end.broker, address: toDestinationKey(end.destination) }
     : { address: end.arn };

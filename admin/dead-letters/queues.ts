@@ -90,7 +90,7 @@ export async function findDeadLetterQueue(
 }
 
 /** Accepts the listed name with or without `queue://`, and the SQS name, ARN or URL. */
-export function hasName({ queue, arn, url }: DeadLetterQueue, name: string): boolean {
+function hasName({ queue, arn, url }: DeadLetterQueue, name: string): boolean {
   // A destination called "system" needs its prefix, so that one name never selects two queues.
   if (name === "system" || name === "system.fifo") return queue === name;
   return [queue, arn, url, getResourceName(arn)].includes(name) || queue === `queue://${name}`;

@@ -33,7 +33,7 @@ export async function listDestinations(
   const known = await readBrokers(network, query, readDestinations);
   const selected = known.items
     .filter(({ key, destination }) => (!kind || destination.kind === kind) && matches(key))
-    .sort((a, b) => a.key.localeCompare(b.key));
+    .sort((a, b) => a.key.localeCompare(b.key) || a.broker.localeCompare(b.broker));
   const page = selected.slice(offset, offset + limit);
   const brokers = network.brokers.filter(({ broker }) =>
     page.some((entry) => entry.broker === broker),
@@ -44,7 +44,9 @@ export async function listDestinations(
     return Promise.all(entries.map((entry) => describeDestination(broker, entry, consumers)));
   });
   return {
-    items: details.items.toSorted((a, b) => a.destination.localeCompare(b.destination)),
+    items: details.items.toSorted(
+      (a, b) => a.destination.localeCompare(b.destination) || a.broker.localeCompare(b.broker),
+    ),
     unreachable: [...known.unreachable, ...details.unreachable],
     total: selected.length,
     ...(offset + limit < selected.length && { nextOffset: offset + limit }),

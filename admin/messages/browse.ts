@@ -27,7 +27,8 @@ export async function browse(
   checkBrowsable(found);
   const { broker, queue, destination } = found;
   const messages: AdminMessage[] = [];
-  for await (const records of new QueueScan(broker.sqs, queue.url).readBatches(maxBrowsed)) {
+  const scan = new QueueScan(broker.sqs, queue.url);
+  for await (const records of scan.readBatches(maxBrowsed, request.signal)) {
     for (const record of records) {
       const message =
         decodeMessage(broker, record, destination) ??

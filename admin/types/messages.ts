@@ -25,6 +25,8 @@ export interface BrowseRequest extends QueueRef {
   readonly selector?: string | undefined;
   /** The most messages to return, from 1 to 1000. @default 20 */
   readonly limit?: number | undefined;
+  /** Returns the messages read so far. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface TailRequest extends DestinationRef {

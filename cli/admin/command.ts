@@ -4,6 +4,7 @@ import type { BrokerFilter, Listing } from "../../admin/types/status.ts";
 import { addConnectionOptions, type ConnectionFlags } from "../connection.ts";
 import { CliError, exitCodes } from "../errors.ts";
 import { escapeLine, print, toJson } from "../output.ts";
+import { waitForShutdownSignal } from "../shutdown.ts";
 import { type Columns, formatTable } from "./table.ts";
 
 export interface AdminFlags extends ConnectionFlags {
@@ -61,6 +62,13 @@ export function requireReachable({ unreachable }: Pick<Listing<unknown>, "unreac
 /** Exits once the output is written. The SDK would go on retrying an unreachable region. */
 export function abandonPendingCalls(): void {
   process.stdout.write("", () => setTimeout(() => process.exit(), 200).unref());
+}
+
+/** Lets a command finish its batch after Ctrl-C, and release the messages that it has hidden. */
+export function abortOnShutdown(): AbortController {
+  const controller = new AbortController();
+  void waitForShutdownSignal().then(() => controller.abort());
+  return controller;
 }
 
 /** Formats a command that the user can paste into a shell, with their own connection flags. */

@@ -1,0 +1,122 @@
+import type { Command } from "commander";
+import type { Admin, ConsumerInfo } from "../../admin/index.ts";
+import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { openAdmin } from "../connection.ts";
+import { escapeLine, print, toJson } from "../output.ts";
+import {
+  type AdminFlags,
+  addAdminOptions,
+  formatCommand,
+  getBrokerFilter,
+  printListing,
+} from "./command.ts";
+import { depthColumns } from "./destinations.ts";
+
+const consumersHelp = `
+A program that polls SQS itself is listed only if the network file declares it, and never as
+failing. Its failing messages stay "in flight" until a redeliveryPolicy dead-letters them.
+
+Examples:
+  spanmq consumers --local
+  spanmq consumers queue://orders.new --broker eu`;
+
+const durablesHelp = `
+Examples:
+  spanmq durables --local
+  spanmq durables 'prices.>' --broker eu --json`;
+
+export function addConsumerCommands(program: Command): void {
+  const consumers = program
+    .command("consumers")
+    .description("list consumers, and explain those whose handler keeps failing")
+    .argument("[destination]", "a name or pattern")
+    .action(runConsumers);
+  addAdminOptions(consumers, consumersHelp);
+  const durables = program
+    .command("durables")
+    .description("list durable subscriptions and their backlogs")
+    .argument("[topic]", "a name or pattern")
+    .action(runDurables);
+  addAdminOptions(durables, durablesHelp);
+}
+
+async function runConsumers(
+  destination: string | undefined,
+  flags: AdminFlags,
+  command: Command,
+): Promise<void> {
+  const admin = await openAdmin(flags);
+  const listing = await admin.listConsumers({ ...getBrokerFilter(command), destination });
+  try {
+    printListing(listing, flags, "consumers", {
+      DESTINATION: (consumer) => consumer.destination,
+      BROKER: ({ broker }) => broker,
+      CONSUMER: ({ id }) => id,
+      KIND: ({ kind }) => kind,
+      COUNT: ({ count }) => count,
+      PRIORITY: ({ priority }) => priority,
+      NOTES: formatNotes,
+    });
+  } finally {
+    const advice = listing.items.flatMap((consumer) => explainFailure(consumer, admin, flags));
+    if (advice.length > 0 && !flags.json) print(advice.map(escapeLine).join("\n"));
+  }
+}
+
+async function runDurables(
+  topic: string | undefined,
+  flags: AdminFlags,
+  command: Command,
+): Promise<void> {
+  const admin = await openAdmin(flags);
+  const listing = await admin.listDurables({ ...getBrokerFilter(command), destination: topic });
+  printListing(listing, flags, "durable subscriptions", {
+    SUBSCRIPTION: formatSubscriptionName,
+    TOPIC: ({ destination }) => destination,
+    BROKER: ({ broker }) => broker,
+    STATE: ({ state }) => state,
+    ...depthColumns,
+    SELECTOR: ({ selector }) => selector,
+  });
+}
+
+function formatNotes({ failing, rejected, exclusive, durable, selector }: ConsumerInfo): string {
+  const notes = [
+    failing && "failing",
+    rejected && `rejected: ${rejected}`,
+    exclusive && "exclusive",
+    durable && `durable ${durable}`,
+    selector && `selector ${selector}`,
+  ];
+  return notes.filter(Boolean).join(", ");
+}
+
+function explainFailure(
+  { id, broker, destination, failing }: ConsumerInfo,
+  { brokers }: Admin,
+  flags: AdminFlags,
+): string[] {
+  if (!failing) return [];
+  const { deliveryCount, messageId, error, hasLimit } = failing;
+  const show = `  ${formatCommand(["dlq", "show", "--broker", broker], flags, brokers)}`;
+  const report = [
+    "",
+    `Consumer ${id} failed on delivery ${deliveryCount} of message ${messageId}:`,
+    `  ${error}`,
+  ];
+  if (hasLimit)
+    return [
+      ...report,
+      "Fix the handler. Messages that have reached the redelivery limit are in:",
+      show,
+    ];
+  return [
+    ...report,
+    "The message returns until a handler succeeds, so fix the handler and restart the consumer.",
+    `To set such messages aside instead, add this to broker ${broker} in the network file:`,
+    `  "destinationPolicies": [{ "destination": ${toJson(destination)}, ` +
+      '"redeliveryPolicy": { "maximumRedeliveries": 6 } }]',
+    `Then ${flags.local ? 'restart "spanmq local"' : "deploy"}, restart the consumer, and find them with:`,
+    show,
+  ];
+}

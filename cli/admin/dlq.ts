@@ -1,0 +1,221 @@
+import type { Command } from "commander";
+import type {
+  Admin,
+  DeadLetterQueue,
+  DeadLetterRequest,
+  RedriveResult,
+} from "../../admin/index.ts";
+import { groupBy } from "../../core/group-by.ts";
+import { createIntegerParser } from "../arguments.ts";
+import { openAdmin, openAdminNetwork } from "../connection.ts";
+import { CliError } from "../errors.ts";
+import { escapeLine, pluralize, print, printStatus, toJson } from "../output.ts";
+import {
+  type AdminFlags,
+  abortOnShutdown,
+  addAdminOptions,
+  formatCommand,
+  getBrokerFilter,
+  printListing,
+  requireBroker,
+} from "./command.ts";
+import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
+import { formatDeadLetter } from "./message-text.ts";
+import type { Columns } from "./table.ts";
+
+interface DlqFlags
+  extends AdminFlags,
+    ConfirmFlags,
+    Pick<DeadLetterRequest, "reason" | "destination" | "limit"> {
+  readonly id?: readonly string[];
+  readonly to?: string;
+}
+
+interface Selection {
+  readonly admin: Admin;
+  readonly request: DeadLetterRequest;
+  /** The messages in the selected queues, before any filter. */
+  readonly total: number;
+  readonly place: string;
+}
+
+export const deadLetterColumns: Columns<DeadLetterQueue> = {
+  "DEAD-LETTER QUEUE": ({ queue }) => queue,
+  BROKER: ({ broker }) => broker,
+  KIND: ({ kind }) => kind,
+  MESSAGES: ({ messages, error }) => error ?? messages,
+};
+
+const help = `
+Kinds of dead-letter queue:
+  destination  expired messages, and those past their redeliveryPolicy (such as ActiveMQ.DLQ)
+  system       messages that a broker or bridge could not decode, route or send
+  consumer     your own SQS dead-letter queues
+
+Fix the cause before you redrive. An interrupted redrive loses nothing: run it again.
+Without a redeliveryPolicy, a failing message stays in its queue: see "spanmq consumers".
+
+Examples:
+  spanmq dlq list --local
+  spanmq dlq show --broker eu
+  spanmq dlq redrive ActiveMQ.DLQ --broker eu --destination queue://orders.new
+  spanmq dlq redrive system --broker eu --reason undecodable --to queue://orders.new`;
+
+const queueHelp = 'a name from "spanmq dlq list", or an SQS ARN';
+const hiddenHint = "Another reader, or a command that was killed, may hide messages for a minute.";
+const progressIntervalMs = 2_000;
+
+export function addDlqCommand(program: Command): void {
+  const group = program
+    .command("dlq")
+    .description("list, show, redrive or purge dead letters")
+    .addHelpText("after", help);
+  group.command("list").description("list the dead-letter queues and their sizes").action(runList);
+  addFilters(group.command("show"))
+    .description("show dead letters and why they failed")
+    .option("-n, --limit <number>", "messages to show (default: 20)", createIntegerParser(1, 1_000))
+    .action(runShow);
+  addFilters(group.command("redrive"))
+    .description("send dead letters back for another delivery")
+    .option("-n, --limit <number>", "stop after this many messages", createIntegerParser(1))
+    .option("--to <target>", "a destination or SQS ARN (default: where each came from)")
+    .option(...yesOption)
+    .action(runRedrive);
+  group
+    .command("purge")
+    .description("delete all messages of a dead-letter queue")
+    .argument("<queue>", queueHelp)
+    .option(...yesOption)
+    .action(runPurge);
+  for (const command of group.commands) addAdminOptions(command, help);
+}
+
+function addFilters(command: Command): Command {
+  return command
+    .argument("[queue]", `${queueHelp} (default: all at the broker)`)
+    .option("--id <id>", "only this message; repeatable", (id: string, ids: string[] = []) => [
+      ...ids,
+      id,
+    ])
+    .option("--reason <reason>", "only this reason, such as redelivery-limit or expired")
+    .option("--destination <name>", "only messages that were sent to this name or pattern");
+}
+
+async function runList(flags: DlqFlags, command: Command): Promise<void> {
+  const admin = await openAdmin(flags);
+  const listing = await admin.listDeadLetterQueues(getBrokerFilter(command));
+  printListing(listing, flags, "dead-letter queues", deadLetterColumns);
+  const first = listing.items.find(({ messages }) => messages > 0);
+  if (first && !flags.json)
+    printStatus(
+      `Next: ${formatCommand(["dlq", "show", first.queue, "--broker", first.broker], flags, admin.brokers)}`,
+    );
+}
+
+async function runShow(queue: string | undefined, flags: DlqFlags): Promise<void> {
+  const { admin, request, total, place } = await select(queue, flags);
+  if (total > 1_000 && listFilterArguments(flags).length > 0)
+    printStatus("Searching up to 10,000 dead letters per queue...");
+  const items = await admin.listDeadLetters({ ...request, signal: abortOnShutdown().signal });
+  if (flags.json) return print(toJson({ items }));
+  for (const letter of items) print(formatDeadLetter(letter));
+  printStatus(
+    `Showing ${items.length} of about ${pluralize(Math.max(total, items.length), "dead letter")} in ${place}.`,
+  );
+  if (items.length === 0 && total > 0) printStatus(hiddenHint);
+  if (items.length === 0) return;
+  const args = [
+    "dlq",
+    "redrive",
+    ...(queue ? [queue] : []),
+    "--broker",
+    request.broker,
+    ...listFilterArguments(flags),
+  ];
+  printStatus(`After you fix the cause: ${formatCommand(args, flags, admin.brokers)}`);
+  if (items.some(({ redriveTo }) => redriveTo === undefined))
+    printStatus("A message whose origin is unknown also needs --to.");
+}
+
+async function runRedrive(queue: string | undefined, flags: DlqFlags): Promise<void> {
+  const { admin, request, total, place } = await select(queue, flags);
+  const isFiltered = listFilterArguments(flags).length > 0;
+  const expected = Math.min(total, flags.limit ?? total);
+  await confirm(
+    `This sends ${isFiltered ? "up to" : "about"} ${pluralize(expected, "dead letter")} from ${place} ` +
+      `to ${flags.to ?? "where each came from"}. A topic message can reach all subscribers again.`,
+    flags,
+  );
+  let reportedAt = Date.now();
+  function onProgress({ redriven }: RedriveResult): void {
+    if (Date.now() - reportedAt < progressIntervalMs) return;
+    reportedAt = Date.now();
+    printStatus(`Redriven so far: ${redriven} of up to ${expected}`);
+  }
+  const result = await admin.redrive({
+    ...request,
+    to: flags.to,
+    signal: abortOnShutdown().signal,
+    onProgress,
+  });
+  const { redriven, newer, failed, complete } = result;
+  print(flags.json ? toJson(result) : `Redrove ${pluralize(redriven, "dead letter")}.`);
+  if (newer > 0)
+    printStatus(
+      `warning: ${pluralize(newer, "dead letter")} arrived meanwhile. The cause may not be fixed.`,
+    );
+  if (failed.length > 0) throw new CliError(formatFailures(result));
+  if (!complete)
+    throw new CliError("The redrive did not reach every message. Nothing is lost: run it again.");
+  if (flags.id && redriven < new Set(flags.id).size && redriven !== flags.limit)
+    throw new CliError(`Not every --id was found. ${hiddenHint}`);
+  if (!isFiltered && redriven < expected)
+    printStatus(`warning: expected ${expected}. ${hiddenHint}`);
+}
+
+async function runPurge(queue: string, flags: DlqFlags): Promise<void> {
+  const { admin, request, total, place } = await select(queue, flags);
+  await confirm(
+    `This permanently deletes about ${pluralize(total, "dead letter")} from ${place}.`,
+    flags,
+  );
+  const result = await admin.purgeDeadLetters({ broker: request.broker, queue });
+  print(
+    flags.json
+      ? toJson(result)
+      : `Purged about ${pluralize(result.purged, "dead letter")} from ${place}.`,
+  );
+}
+
+/** Resolves and counts the queues first, so that a confirmation names what it affects. */
+async function select(queue: string | undefined, flags: DlqFlags): Promise<Selection> {
+  const { createAdmin } = await import("../../admin/connect.ts");
+  const { selectDeadLetterQueues } = await import("../../admin/dead-letters/queues.ts");
+  const network = await openAdminNetwork(flags);
+  const admin = createAdmin(network);
+  const broker = requireBroker(admin, flags);
+  const queues = await selectDeadLetterQueues(await network.open(broker), queue);
+  const { id: ids, reason, destination, limit } = flags;
+  return {
+    admin,
+    request: { broker, queue, ids, reason, destination, limit },
+    total: queues.reduce((sum, { messages }) => sum + messages, 0),
+    place: `${queues.map((selected) => selected.queue).join(", ") || "any queue"} at ${broker}`,
+  };
+}
+
+function listFilterArguments({ id = [], reason, destination }: DlqFlags): string[] {
+  const args = id.flatMap((value) => ["--id", value]);
+  if (reason !== undefined) args.push("--reason", reason);
+  if (destination !== undefined) args.push("--destination", destination);
+  return args;
+}
+
+function formatFailures({ failed }: RedriveResult): string {
+  const lines = [...groupBy(failed, ({ error }) => error)].map(([error, [first, ...others]]) =>
+    escapeLine(`  ${first?.id}${others.length > 0 ? ` and ${others.length} more` : ""}: ${error}`),
+  );
+  return [`${pluralize(failed.length, "message")} stayed in the dead-letter queue:`, ...lines].join(
+    "\n",
+  );
+}

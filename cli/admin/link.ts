@@ -1,0 +1,79 @@
+import type { Command } from "commander";
+import type { LinkStatus } from "../../admin/index.ts";
+import { parseDurationMs } from "../arguments.ts";
+import { openAdmin } from "../connection.ts";
+import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { print, printStatus, toJson } from "../output.ts";
+import { type AdminFlags, addAdminOptions, getBrokerFilter, printListing } from "./command.ts";
+import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
+import type { Columns } from "./table.ts";
+
+interface LinkFlags extends AdminFlags, ConfirmFlags {
+  /** Milliseconds. */
+  readonly timeout?: number;
+}
+
+export const linkColumns: Columns<LinkStatus> = {
+  LINK: ({ link }) => link,
+  DIRECTION: ({ from, to }) => `${from} -> ${to}`,
+  STATE: ({ state }) => state,
+  LAG: ({ lagMs }) => (lagMs === undefined ? undefined : `${lagMs} ms`),
+  UNDELIVERED: ({ undelivered }) => undelivered,
+  INBOUND: ({ inbound }) => inbound,
+};
+
+const stopEffect = "Queue messages wait, but non-durable subscribers miss topic messages.";
+const help = `
+A link is one direction of a connector. A start or stop survives deployments.
+After a stop: ${stopEffect}
+
+Examples:
+  spanmq link list --local
+  spanmq link stop us:us-eu
+  spanmq link start us:us-eu --timeout 5m`;
+
+export function addLinkCommand(program: Command): void {
+  const group = program
+    .command("link")
+    .description("list, start or stop the links between brokers")
+    .addHelpText("after", help);
+  addAdminOptions(
+    group.command("list").description("list the links and their states").action(runList),
+    help,
+  );
+  for (const action of ["start", "stop"] as const) {
+    const command = group
+      .command(action)
+      .description(`${action} a link, and wait until that is in effect`)
+      .argument("<link>", 'a name from "spanmq link list", such as us:us-eu')
+      .option("--timeout <duration>", "how long to wait (default: 2m)", parseDurationMs)
+      .action((link: string, flags: LinkFlags) => runAction(action, link, flags));
+    if (action === "stop") command.option(...yesOption);
+    addAdminOptions(command, help);
+  }
+}
+
+async function runList(flags: AdminFlags, command: Command): Promise<void> {
+  const admin = await openAdmin(flags);
+  printListing(await admin.listLinks(getBrokerFilter(command)), flags, "links", linkColumns);
+}
+
+async function runAction(action: "start" | "stop", link: string, flags: LinkFlags): Promise<void> {
+  const admin = await openAdmin(flags);
+  if (action === "stop") await confirm(`This stops link ${link}. ${stopEffect}`, flags);
+  const options = {
+    timeoutMs: flags.timeout,
+    onProgress: ({ from, state }: LinkStatus) => printStatus(`Broker ${from} reports: ${state}`),
+  };
+  try {
+    const status = await admin[`${action}Link`](link, options);
+    const effect = action === "start" ? "forwards" : "no longer forwards";
+    print(
+      flags.json ? toJson(status) : `Link ${link} ${effect} from ${status.from} to ${status.to}.`,
+    );
+  } catch (error) {
+    throw hasErrorCode(error, "TIMEOUT")
+      ? new CliError(describeError(error), exitCodes.timeout)
+      : error;
+  }
+}

@@ -1,0 +1,145 @@
+import type { Command } from "commander";
+import type { Admin, AdminMessage, QueueRef } from "../../admin/index.ts";
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { createIntegerParser, parseDestinationArgument } from "../arguments.ts";
+import { openAdmin } from "../connection.ts";
+import { pluralize, print, printStatus, toJson, writeOutput } from "../output.ts";
+import { type AdminFlags, abortOnShutdown, addAdminOptions, requireBroker } from "./command.ts";
+import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
+import { formatMessage } from "./message-text.ts";
+
+interface MessageFlags extends AdminFlags, ConfirmFlags {
+  readonly subscription?: string;
+  readonly selector?: string;
+  readonly limit?: number;
+  readonly count?: number;
+}
+
+const selectorOption = [
+  "--selector <expression>",
+  "only messages that match a JMS selector",
+] as const;
+const subscriptionOption = [
+  "--subscription <client:name>",
+  "a topic's durable subscription",
+] as const;
+
+const browseHelp = `
+SQS cannot peek, so browsing hides up to 1,000 messages briefly and raises their receive counts.
+
+Examples:
+  spanmq browse queue://orders.new --broker us --local
+  spanmq browse topic://prices --subscription shop:prices --broker eu --limit 100`;
+
+const tailHelp = `
+On a topic, this subscribes. On a queue, it browses repeatedly, so it misses the messages that a
+consumer takes at once.
+
+Examples:
+  spanmq tail 'topic://prices.>' --broker eu --local
+  spanmq tail queue://ActiveMQ.DLQ --broker us --json`;
+
+const purgeHelp = `
+SQS can take a minute to purge, and may also delete messages that arrive in that time.
+
+Examples:
+  spanmq purge queue://orders.new --broker us --local
+  spanmq purge topic://prices --subscription shop:prices --broker eu --yes`;
+
+export function addMessageCommands(program: Command): void {
+  function addCommand(name: string, description: string): Command {
+    return program
+      .command(name)
+      .description(description)
+      .argument(
+        "<destination>",
+        "queue://NAME or topic://NAME; a bare name is a queue",
+        parseDestinationArgument,
+      );
+  }
+  const browse = addCommand("browse", "show waiting messages without consuming them")
+    .option("-n, --limit <number>", "messages to show (default: 20)", createIntegerParser(1, 1_000))
+    .option(...selectorOption)
+    .option(...subscriptionOption);
+  addAdminOptions(browse.action(runBrowse), browseHelp);
+  const tail = addCommand("tail", "watch messages without consuming them")
+    .option("-n, --count <number>", "stop after this many messages", createIntegerParser(1))
+    .option(...selectorOption);
+  addAdminOptions(tail.action(runTail), tailHelp);
+  const purge = addCommand("purge", "delete all messages of a queue or durable subscription")
+    .option(...subscriptionOption)
+    .option(...yesOption);
+  addAdminOptions(purge.action(runPurge), purgeHelp);
+}
+
+async function runBrowse(destination: Destination, flags: MessageFlags): Promise<void> {
+  const admin = await openAdmin(flags);
+  const queue = toQueueRef(admin, destination, flags);
+  const { waiting, inFlight } = await admin.getDepth(queue);
+  const { signal } = abortOnShutdown();
+  const items = await admin.browse({
+    ...queue,
+    selector: flags.selector,
+    limit: flags.limit,
+    signal,
+  });
+  if (flags.json) return print(toJson({ items }));
+  for (const message of items) print(formatMessage(message));
+  printStatus(
+    `Showing ${items.length} of about ${pluralize(Math.max(waiting, items.length), "waiting message")}.`,
+  );
+  if (inFlight > 0)
+    printStatus(
+      `SQS hides ${pluralize(inFlight, "message")} in flight. ` +
+        'If that lasts, "spanmq consumers" shows whether a handler is failing.',
+    );
+}
+
+async function runTail(destination: Destination, flags: MessageFlags): Promise<void> {
+  const admin = await openAdmin(flags);
+  const queue = toQueueRef(admin, destination, flags);
+  const stopping = abortOnShutdown();
+  let count = 0;
+  async function onMessage(message: AdminMessage): Promise<void> {
+    count += 1;
+    if (count === flags.count) stopping.abort();
+    // A closed pipe, as after `| head`, ends the tail.
+    await writeOutput(`${flags.json ? toJson(message) : formatMessage(message)}\n`).catch(() =>
+      stopping.abort(),
+    );
+  }
+  if (destination.kind === "topic") printStatus("Subscribing...");
+  await admin.tail({
+    ...queue,
+    selector: flags.selector,
+    signal: stopping.signal,
+    onMessage,
+    onReady: () =>
+      printStatus(`Watching ${queue.destination} at ${queue.broker}. Press Ctrl-C to stop.`),
+  });
+}
+
+async function runPurge(destination: Destination, flags: MessageFlags): Promise<void> {
+  const admin = await openAdmin(flags);
+  const queue = toQueueRef(admin, destination, flags);
+  const { waiting, inFlight, delayed } = await admin.getDepth(queue);
+  const place = `${queue.subscription ?? queue.destination} at ${queue.broker}`;
+  await confirm(
+    `This permanently deletes about ${pluralize(waiting + inFlight + delayed, "message")} from ${place}.`,
+    flags,
+  );
+  const result = await admin.purge(queue);
+  print(
+    flags.json
+      ? toJson(result)
+      : `Purged about ${pluralize(result.purged, "message")} from ${place}.`,
+  );
+}
+
+function toQueueRef(admin: Admin, destination: Destination, flags: MessageFlags): QueueRef {
+  return {
+    broker: requireBroker(admin, flags),
+    destination: toDestinationKey(destination),
+    subscription: flags.subscription,
+  };
+}

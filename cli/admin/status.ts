@@ -1,0 +1,114 @@
+import type { Command } from "commander";
+import type { Admin, NetworkStatus } from "../../admin/index.ts";
+import { createIntegerParser } from "../arguments.ts";
+import { bridgeColumns } from "../commands/bridge-manage.ts";
+import { openAdmin } from "../connection.ts";
+import { CliError } from "../errors.ts";
+import { escapeLine, pluralize, print, toJson } from "../output.ts";
+import {
+  type AdminFlags,
+  abandonPendingCalls,
+  addAdminOptions,
+  formatCommand,
+  getBrokerFilter,
+} from "./command.ts";
+import { depthColumns } from "./destinations.ts";
+import { deadLetterColumns } from "./dlq.ts";
+import { linkColumns } from "./link.ts";
+import { type Columns, formatTable } from "./table.ts";
+
+interface StatusFlags extends AdminFlags {
+  readonly maxQueues?: number;
+  readonly strict?: boolean;
+}
+
+const help = `
+Each problem names the command to run next. The exit code is 1 if any problem is an error.
+A client reports a failing handler up to a minute after a redelivery has failed.
+
+Examples:
+  spanmq status --local
+  spanmq status --broker eu --json`;
+
+const maxRows = 20;
+
+export function addStatusCommand(program: Command): void {
+  const command = program
+    .command("status")
+    .description("show a network's health, and what to do about each problem")
+    .option("--strict", "fail on warnings too")
+    .option(
+      "--max-queues <number>",
+      "queues to measure per broker (default: 100)",
+      createIntegerParser(0),
+    )
+    .action(runStatus);
+  addAdminOptions(command, help);
+}
+
+async function runStatus(flags: StatusFlags, command: Command): Promise<void> {
+  const admin = await openAdmin(flags);
+  const status = await admin.status({ ...getBrokerFilter(command), maxQueues: flags.maxQueues });
+  const { network, problems, healthy } = status;
+  const passes = flags.strict ? problems.length === 0 : healthy;
+  const warnings = problems.length > 0 ? `, with ${pluralize(problems.length, "warning")}` : "";
+  const verdict = passes ? `Network ${network} is healthy${warnings}.` : "";
+  const sections = [...formatTables(status), formatProblems(status, admin, flags), verdict];
+  print(flags.json ? toJson(status) : sections.filter(Boolean).join("\n\n"));
+  if (passes) return;
+  abandonPendingCalls();
+  throw new CliError(`Network ${network} has ${pluralize(problems.length, "problem")}.`);
+}
+
+function formatTables({
+  brokers,
+  unreachable,
+  links,
+  bridges,
+  backlogs,
+  deadLetters,
+}: NetworkStatus): string[] {
+  return [
+    formatTable([...brokers, ...unreachable], {
+      BROKER: ({ broker }) => broker,
+      REGION: ({ region }) => region,
+      STATE: (row) => ("error" in row ? "unreachable" : row.state),
+      DESTINATIONS: (row) => ("error" in row ? undefined : row.destinations),
+      CONNECTIONS: (row) => ("error" in row ? undefined : row.connections),
+      UNROUTED: (row) => ("error" in row ? undefined : row.unrouted),
+    }),
+    formatSection(links, linkColumns),
+    formatSection(bridges, bridgeColumns),
+    formatSection(backlogs, {
+      BACKLOG: ({ destination, consumer }) =>
+        consumer ? `${destination} (${consumer})` : destination,
+      BROKER: ({ broker }) => broker,
+      ...depthColumns,
+    }),
+    formatSection(deadLetters, deadLetterColumns),
+  ];
+}
+
+function formatSection<T>(items: readonly T[], columns: Columns<T>): string {
+  return items.length === 0
+    ? ""
+    : formatTable(items.slice(0, maxRows), columns) + formatOmitted(items);
+}
+
+function formatProblems(
+  { problems }: NetworkStatus,
+  { brokers }: Admin,
+  flags: StatusFlags,
+): string {
+  const lines = problems
+    .slice(0, maxRows)
+    .flatMap(({ severity, message, command }) => [
+      `${severity}: ${escapeLine(message)}`,
+      `  Next: ${formatCommand(command, flags, brokers)}`,
+    ]);
+  return lines.join("\n") + formatOmitted(problems);
+}
+
+function formatOmitted({ length }: readonly unknown[]): string {
+  return length > maxRows ? `\n... and ${length - maxRows} more (--json lists all)` : "";
+}

@@ -1,0 +1,267 @@
+import {
+  CreateQueueCommand,
+  ReceiveMessageCommand,
+  SendMessageCommand,
+  SetQueueAttributesCommand,
+} from "@aws-sdk/client-sqs";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { type Admin, connectAdmin } from "../../admin/index.ts";
+import { type Connection, connect } from "../../client/index.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { receiveBodies } from "../../local/demo/plain-sdk.ts";
+import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { longWait } from "../support/eventually.ts";
+import { createDirectory, runCli } from "./run-cli.ts";
+
+vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
+vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
+
+const regions = { us: "us-east-1", eu: "eu-west-1" };
+const configuration: NetworkInput = {
+  network: "net",
+  brokers: {
+    us: { region: regions.us, queues: ["orders", "idle", "rescued", "plain"], topics: ["news"] },
+    eu: {
+      region: regions.eu,
+      queues: ["orders", "endless", "poison.a", "poison.b.fifo", "ActiveMQ.DLQ"],
+      destinationPolicies: [
+        { destination: "queue://poison.>", redeliveryPolicy: { maximumRedeliveries: 0 } },
+        { destination: "queue://endless", visibilityTimeoutSeconds: 2 },
+      ],
+    },
+  },
+  links: ["us -> eu"],
+};
+const cwd = createDirectory({ "network.jsonc": configuration });
+const connections: Connection[] = [];
+let network: EmbeddedNetwork;
+let admin: Admin;
+
+beforeAll(async () => {
+  network = await startNetwork(configuration, { subscriptionGraceSeconds: 0 });
+  expect(await network.waitForRouting(120_000)).toEqual([]);
+  admin = await connectAdmin(getOptions("us"));
+});
+afterAll(async () => {
+  await Promise.all(connections.map((connection) => connection.close()));
+  await network?.stop();
+});
+
+test("reports a healthy network as plain JSON", async () => {
+  const status = await admin.status();
+  expect(status).toMatchObject({
+    healthy: true,
+    problems: [],
+    links: [{ state: "started", inbound: expect.any(Number) }],
+  });
+  expect(JSON.parse(JSON.stringify(status))).toStrictEqual(status);
+});
+
+describe.concurrent("an operator", () => {
+  test("finds a stopped link and starts it with the suggested command", async ({ expect }) => {
+    const received: string[] = [];
+    const eu = await open("eu");
+    await eu.consume("orders", ({ text }) => received.push(text));
+    await eu.ready();
+    expect((await admin.listDemand({ destination: "orders" })).items).toMatchObject([
+      { broker: "us", origin: "eu", path: ["eu"], forwarding: true },
+    ]);
+    await expect(admin.stopLink("us-eu")).rejects.toThrow("it has us:us-eu (to eu)");
+    await admin.stopLink("us:us-eu");
+    await admin.send({ broker: "us", destination: "orders", body: "held" });
+    const status = await run("status");
+    expect([status.code, received]).toEqual([1, []]);
+    expect((await run(findCommand(status.stdout, "link start"))).code).toBe(0);
+    await expect.poll(() => received, longWait).toEqual(["held"]);
+  });
+
+  test("reads why a handler failed, and redrives after fixing it", async ({ expect }) => {
+    const received: string[] = [];
+    let isBroken = true;
+    const eu = await open("eu");
+    for (const queue of ["poison.a", "poison.b.fifo"]) {
+      await eu.consume(queue, ({ text, groupId }) => {
+        if (isBroken) throw new Error("bad order");
+        received.push(`${groupId} ${text}`);
+      });
+      await eu.send(queue, `\u001b${queue}`, { groupId: "g" });
+    }
+    const readCounts = async () => (await admin.status({ broker: "eu" })).deadLetters;
+    await expect
+      .poll(readCounts, longWait)
+      .toMatchObject([{ queue: "queue://ActiveMQ.DLQ", messages: 2 }]);
+    const shown = await run("dlq show --broker eu");
+    expect(shown.stdout).toMatch(/redelivery-limit.*bad order.*\| \\u001bpoison/s);
+    isBroken = false;
+    const redriven = await run(`${findCommand(shown.stderr, "dlq redrive")} --yes`);
+    expect(redriven).toMatchObject({ code: 0, stdout: "Redrove 2 dead letters.\n" });
+    await expect
+      .poll(() => received.toSorted(), longWait)
+      .toEqual(["g \u001bpoison.a", "g \u001bpoison.b.fifo"]);
+  });
+
+  test("finds a failing handler that has no redelivery policy", async ({ expect }) => {
+    const eu = await open("eu");
+    const handler = vi.fn(() => Promise.reject(new Error("no stock")));
+    await eu.consume("endless", handler);
+    await eu.send("endless", "order");
+    await expect.poll(() => handler.mock.calls.length, longWait).toBeGreaterThan(1);
+    // A new consumer sends the heartbeat early.
+    await eu.consume("endless", handler);
+    const readProblems = async () =>
+      (await admin.status({ broker: "eu" })).problems.filter(({ kind }) => kind === "handler");
+    await expect.poll(readProblems, longWait).toMatchObject([{ severity: "error" }]);
+    expect((await run("consumers endless")).stdout).toMatch(/no stock.*"redeliveryPolicy"/s);
+    await admin.purge({ broker: "eu", destination: "endless" });
+    await expect.poll(readProblems, longWait).toEqual([]);
+  });
+
+  test("browses and tails a queue, and purges it only after confirming", async ({ expect }) => {
+    const queue = { broker: "us", destination: "idle" };
+    for (const size of [1n, 9n])
+      await admin.send({ ...queue, body: Uint8Array.of(255), options: { properties: { size } } });
+    await expect
+      .poll(() => admin.browse({ ...queue, selector: "size > 5" }), longWait)
+      .toMatchObject([{ base64: "/w==", properties: { size: "9" } }]);
+    const stopping = new AbortController();
+    await admin.tail({ ...queue, signal: stopping.signal, onMessage: () => stopping.abort() });
+    expect(await run("purge idle -b us")).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("--yes"),
+    });
+    expect(await admin.purge(queue)).toEqual({ purged: 2 });
+    await expect(admin.purge({ ...queue, destination: "idel" })).rejects.toMatchObject({
+      code: "DESTINATION_NOT_FOUND",
+    });
+  });
+
+  test("tails a topic and browses its durable subscription", async ({ expect }) => {
+    const us = await open("us");
+    const subscriber = await us.subscribeDurable("news", "all", () => {});
+    await us.ready();
+    await subscriber.close();
+    const topic = { broker: "us", destination: "topic://news" };
+    const stopping = new AbortController();
+    await admin.tail({
+      ...topic,
+      signal: stopping.signal,
+      onReady: () => void us.publish("news", "hello"),
+      onMessage: () => stopping.abort(),
+    });
+    await expect.poll(admin.listDurables, longWait).toMatchObject({
+      items: [{ state: "offline", depth: { waiting: 1 } }],
+    });
+    expect(await admin.browse({ ...topic, subscription: "app:all" })).toMatchObject([
+      { text: "hello" },
+    ]);
+  });
+
+  test("resumes an interrupted redrive of messages that had no destination", async ({ expect }) => {
+    const { sqs } = network.clientsFor(regions.us);
+    const bodies = Array.from({ length: 25 }, (_, index) => `m${index}`).sort();
+    for (const MessageBody of bodies)
+      await sqs.send(
+        new SendMessageCommand({ QueueUrl: getUrl("spanmq-net-us-sys-ingress"), MessageBody }),
+      );
+    const request = { broker: "us", queue: "system" };
+    await expect
+      .poll(() => admin.listDeadLetters({ ...request, reason: "undecodable", limit: 25 }), longWait)
+      .toHaveLength(25);
+    expect((await admin.redrive(request)).failed).toHaveLength(25);
+    const stopping = new AbortController();
+    const first = await admin.redrive({
+      ...request,
+      to: "rescued",
+      signal: stopping.signal,
+      onProgress: () => stopping.abort(),
+    });
+    expect(first).toMatchObject({ redriven: 10, complete: false });
+    expect(await admin.redrive({ ...request, to: "rescued" })).toMatchObject({
+      redriven: 15,
+      complete: true,
+    });
+    expect(
+      (await receiveBodies(sqs, getUrl("spanmq-net-us-q-rescued"), 25, 60_000)).toSorted(),
+    ).toEqual(bodies);
+  });
+
+  test("redrives a consumer's own dead-letter queue, and loses nothing to a missing target", async ({
+    expect,
+  }) => {
+    const { sqs } = network.clientsFor(regions.us);
+    const QueueUrl = getUrl("spanmq-net-us-q-plain");
+    const deadLetterTargetArn = "arn:aws:sqs:us-east-1:000000000000:failed";
+    await sqs.send(new CreateQueueCommand({ QueueName: "failed" }));
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1 });
+    await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes: { RedrivePolicy } }));
+    await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "plain" }));
+    await expect(admin.browse({ broker: "us", destination: "plain" })).rejects.toMatchObject({
+      code: "BROWSE_UNSAFE",
+    });
+    const request = { broker: "us", queue: "failed", limit: 1 };
+    await expect
+      .poll(async () => {
+        await sqs.send(new ReceiveMessageCommand({ QueueUrl, VisibilityTimeout: 0 }));
+        return admin.listDeadLetters(request);
+      }, longWait)
+      .toMatchObject([{ reason: "receive-limit", originalDestination: "queue://plain" }]);
+    expect(
+      (await admin.redrive({ ...request, to: `${deadLetterTargetArn}-missing` })).failed,
+    ).toHaveLength(1);
+    expect(await admin.redrive(request)).toMatchObject({ redriven: 1 });
+    expect(await receiveBodies(sqs, QueueUrl, 1, 60_000)).toEqual(["plain"]);
+  });
+});
+
+test("pages and filters destinations", async () => {
+  expect(await admin.listDestinations({ filter: "ORDER", limit: 1 })).toMatchObject({
+    total: 2,
+    nextOffset: 1,
+    items: [{ physicalName: "spanmq-net-eu-q-orders", consumers: 1 }],
+  });
+  expect(
+    await admin.listDestinations({ broker: "eu", filter: "poison.>", offset: 1 }),
+  ).toMatchObject({ items: [{ destination: "queue://poison.b.fifo", consumers: 1 }] });
+});
+
+test("reports the other brokers while one does not respond", async () => {
+  const silent = {
+    broker: "us",
+    region: regions.us,
+    credentials: () => new Promise<never>(() => {}),
+  };
+  const partial = await connectAdmin({
+    ...getOptions("eu"),
+    timeoutMs: 2_000,
+    brokers: [silent, { broker: "eu", region: regions.eu }],
+  });
+  await expect.poll(partial.status, longWait).toMatchObject({
+    healthy: false,
+    brokers: [{ broker: "eu" }],
+    unreachable: [{ broker: "us", error: "broker us did not respond within 2 s" }],
+    links: [{ link: "us:us-eu", state: "unknown" }],
+  });
+});
+
+function getOptions(broker: keyof typeof regions) {
+  return { network: "net", broker, env: network.environmentFor(regions[broker]) };
+}
+
+function getUrl(name: string): string {
+  return `${network.endpoints.sqs}/000000000000/${name}`;
+}
+
+function run(command: string) {
+  return runCli(command.split(" "), { cwd, env: getOptions("us").env as Record<string, string> });
+}
+
+function findCommand(output: string, start: string): string {
+  expect(output).toContain(`spanmq ${start}`);
+  return new RegExp(`spanmq (${start}.*)`).exec(output)?.[1] ?? "";
+}
+
+async function open(broker: keyof typeof regions): Promise<Connection> {
+  const connection = await connect({ ...getOptions(broker), clientID: "app", onProblem: () => {} });
+  connections.push(connection);
+  return connection;
+}
