@@ -29,8 +29,8 @@ import org.apache.activemq.security.SimpleAuthenticationPlugin;
  * Runs one persistent broker on loopback until standard input closes. Each input line asks for
  * the number of messages in a queue, unacknowledged ones included.
  *
- * <p>The queues "full.block" and "full.fail" hold about 100 KB. When they are full, the first
- * blocks its producers and the second fails their sends.
+ * <p>The queues "full.block" and "full.fail" hold about 100 KB. On Artemis they have the BLOCK and
+ * FAIL policies. On Classic both block a send for two seconds, and then fail it.
  */
 public class Broker {
   static final String USERNAME = "bridge";
@@ -79,10 +79,10 @@ public class Broker {
       var policy = new PolicyEntry();
       policy.setMemoryLimit(FULL_BYTES);
       policy.setPendingQueuePolicy(new VMPendingQueueMessageStoragePolicy());
-      policy.setSendFailIfNoSpace(name.equals("full.fail"));
       policies.put(new ActiveMQQueue(name), policy);
     }
     broker.setDestinationPolicy(policies);
+    broker.getSystemUsage().setSendFailIfNoSpaceAfterTimeout(2000);
     var options = "?transport.transformer=jms&wireFormat.maxFrameSize=2000000";
     broker.addConnector("tcp://127.0.0.1:" + settings.jmsPort());
     broker.addConnector("amqp://127.0.0.1:" + settings.amqpPort() + options);

@@ -25,7 +25,6 @@ interface BrokerOptions {
   readonly queues?: readonly string[];
   /** Where the journal goes. @default a memory file system, if there is one */
   readonly parentFolder?: string;
-  readonly javaFlags?: string[];
 }
 
 /** Starts a persistent broker on loopback. Call `prepareJava` first. */
@@ -38,7 +37,7 @@ export async function startBroker(kind: BrokerKind, options: BrokerOptions = {})
   };
   const queues = ["ActiveMQ.DLQ", ...(options.queues ?? [])];
   const settings = { kind, folder, keyStore: keyStoreFile, queues, ...ports };
-  const javaOptions = { cwd: folder, flags: options.javaFlags };
+  const javaOptions = { cwd: folder };
   let java = await startJava("Broker", settings, javaOptions);
   return {
     kind,
