@@ -3,12 +3,15 @@ import { listKeys, readArray, readKey } from "./validation/raw-input.ts";
 
 const maxBrokers = 500;
 const maxBridges = 1_000;
+/** Far more than fit into the DynamoDB item that stores a broker's configuration. */
+const maxLinks = 2_000;
 const maxValues = 100_000;
 
 /** Rejects a configuration that is too large to analyse. Runs before any other check. */
 export function checkSizeLimits(input: unknown): ConfigFault[] {
   const limits = [
     { label: "brokers", max: maxBrokers, count: listKeys(readKey(input, "brokers")).length },
+    { label: "links and connectors", max: maxLinks, count: countLinks(input) },
     { label: "JMS bridges", max: maxBridges, count: readArray(input, "jmsBridges").length },
     { label: "keys and list entries", max: maxValues, count: countValues(input) },
   ];
@@ -20,6 +23,14 @@ export function checkSizeLimits(input: unknown): ConfigFault[] {
       value: input,
       must: `must have at most ${max} ${label}; split it into several networks`,
     }));
+}
+
+function countLinks(input: unknown): number {
+  const brokers = readKey(input, "brokers");
+  let count = readArray(input, "links").length;
+  for (const id of listKeys(brokers))
+    count += readArray(readKey(brokers, id), "networkConnectors").length;
+  return count;
 }
 
 /** Visits each object once, so circular input ends too. */

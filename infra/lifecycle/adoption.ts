@@ -34,9 +34,11 @@ export function addAdoption(destinations: Construct, props: AdoptionProps): void
   const adoptedNames = (getConfig().adoptedDestinations ?? []).map((key) =>
     local.resourceName(toDestination(key)),
   );
+  // The broker creates no system queues, and the deployment function may not read their tags.
+  const prefixes = [local.queue(""), local.topic(""), local.clientQueue("")];
   const created: DeclaredResource[] = [];
   function register(resource: CfnResource, service: "sqs" | "sns", name?: string): void {
-    if (!name?.startsWith(local.prefix)) return;
+    if (!name || !prefixes.some((prefix) => name.startsWith(prefix))) return;
     if (adoptedNames.includes(name)) convertToCustomResource(resource, serviceToken);
     else created.push({ service, name });
   }

@@ -2,6 +2,7 @@ import { isExisting } from "../../destination/existing.ts";
 import type { BrokerConfig, NetworkConnector } from "../broker-config.ts";
 import { listLinkLanes } from "../fifo-lanes.ts";
 import { getBrokerConfig, type Network } from "../network.ts";
+import { listSqsRedrives } from "../redelivery.ts";
 
 /** CloudFormation's quota per stack. */
 const maxResources = 500;
@@ -77,6 +78,7 @@ export function estimateResources(config: BrokerConfig): number {
   const destinations = queues.length + topics.length + durables.length;
 
   let count = 55 + 2 * destinations + 3 * linkQueues + 16 * bridges;
+  count += 3 * listSqsRedrives(config).length;
   if (deployment.alarmAfterSeconds) count += config.queues.length + linkQueues + bridges;
   if (deployment.alarmTopic) count += 11 + 2 * bridges;
   return count;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { checkStackLimits } from "../../../core/config/deployment/stack-limits.ts";
 import { aHub, aMesh, listNames } from "../../support/large-networks.ts";
-import { aNetwork, parseValidNetwork } from "./parse.ts";
+import { aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
 
 function withQueues(count: number, deployment = {}) {
   return aNetwork({ queues: listNames(count), deployment }, { links: ["us <-> eu"] });
@@ -28,4 +28,8 @@ test.for<[string, object, RegExp]>([
   ],
 ])("rejects %s and names the remedy", ([, input, message]) => {
   expect(checkStackLimits(parseValidNetwork(input))[0]).toMatch(message);
+});
+
+test("rejects a mesh of 300 before analysing it", () => {
+  expect(listFaults(aMesh(300))).toEqual([expect.stringContaining("at most 2000 links")]);
 });

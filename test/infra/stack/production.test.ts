@@ -112,7 +112,8 @@ describe("the stack's lifecycle", () => {
     const queue = us.named("AWS::SQS::Queue", "QueueName", "spanmq-shop-us-q-from-code");
     expect(queue.dependsOn).toContain(check?.logicalId);
     expect(check?.properties.resources).toContain("queue://from.code");
-    expect(check?.properties.resources).not.toContain("late");
+    expect(check?.properties.resources).not.toMatch(/late|sys-/);
+    expect(listValues("AWS::SQS::Queue", "QueueName").join()).toContain("sys-exhausted");
   });
 });
 

@@ -25,6 +25,9 @@ export const production: NetworkInput = {
       queues: ["orders", "orders.fifo", "late"],
       topics: ["prices", "prices.fifo", "late"],
       consumers: [{ destination: "topic://prices", clientID: "a", subscriptionName: "b" }],
+      destinationPolicies: [
+        { destination: "topic://prices", redeliveryPolicy: { maximumRedeliveries: 3 } },
+      ],
       adoptedDestinations: ["queue://late", "topic://late"],
     },
     eu: { region: "eu-west-1", account: euAccount, deployment: { encryptionKey: euKey } },
