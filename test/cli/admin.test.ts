@@ -148,9 +148,11 @@ describe.concurrent("an operator", () => {
       onReady: () => void us.publish("news", "hello"),
       onMessage: () => stopping.abort(),
     });
-    await expect.poll(admin.listDurables, longWait).toMatchObject({
-      items: [{ state: "offline", depth: { waiting: 1 } }],
-    });
+    await expect
+      .poll(() => admin.listDurables(), longWait)
+      .toMatchObject({
+        items: [{ state: "offline", depth: { waiting: 1 } }],
+      });
     expect(await admin.browse({ ...topic, subscription: "app:all" })).toMatchObject([
       { text: "hello" },
     ]);
@@ -235,12 +237,14 @@ test("reports the other brokers while one does not respond", async () => {
     timeoutMs: 2_000,
     brokers: [silent, { broker: "eu", region: regions.eu }],
   });
-  await expect.poll(partial.status, longWait).toMatchObject({
-    healthy: false,
-    brokers: [{ broker: "eu" }],
-    unreachable: [{ broker: "us", error: "broker us did not respond within 2 s" }],
-    links: [{ link: "us:us-eu", state: "unknown" }],
-  });
+  await expect
+    .poll(() => partial.status(), longWait)
+    .toMatchObject({
+      healthy: false,
+      brokers: [{ broker: "eu" }],
+      unreachable: [{ broker: "us", error: "broker us did not respond within 2 s" }],
+      links: [{ link: "us:us-eu", state: "unknown" }],
+    });
 });
 
 function getOptions(broker: keyof typeof regions) {
