@@ -30,6 +30,7 @@ const projects: Readonly<Record<string, Project>> = {
       "consumer/{durable,topic-selectors,unregister}",
     ],
   },
+  admin: { timeoutMs: 60_000, isolate: false },
   bridge: { timeoutMs: 240_000, maxConcurrency: 30, slow: ["aws"] },
   local: {
     timeoutMs: 300_000,

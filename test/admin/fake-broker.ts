@@ -1,0 +1,45 @@
+import type { AdminBroker } from "../../admin/shared/broker.ts";
+import type { AdminNetwork } from "../../admin/shared/network.ts";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { createAddressResolver } from "../../aws/shared/addresses.ts";
+import { createSnsClients, createSqsClients } from "../../aws/shared/clients.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { aBrokerConfig } from "../support/broker-config.ts";
+import { createMemoryStateStore } from "../support/memory/state-store.ts";
+import { stubClient } from "../support/stub.ts";
+
+export const region = "us-east-1";
+const endpoint = "http://127.0.0.1:0";
+
+/** Creates a broker with an in-memory state table. `respond` answers its SQS calls. */
+export function createFakeBroker(
+  input: NetworkInput,
+  broker: string,
+  respond: (input: never) => unknown,
+): AdminBroker {
+  const config = aBrokerConfig(input, broker);
+  const setup = {
+    region,
+    endpoints: { sqs: endpoint, sns: endpoint },
+    credentials: { accessKeyId: "test", secretAccessKey: "test" },
+  };
+  return {
+    options: { network: config.network, broker },
+    record: { slice: config, version: 1, keys: [], peerKeys: {} },
+    config,
+    addresses: createAddressResolver(config, sha256),
+    stateStore: createMemoryStateStore(),
+    setup,
+    sqs: stubClient(createSqsClients(setup)(region), respond),
+    sns: createSnsClients(setup)(region),
+  };
+}
+
+export function toNetwork(brokers: readonly AdminBroker[]): AdminNetwork {
+  return {
+    name: "n",
+    brokers: brokers.map(({ config }) => ({ broker: config.broker, region })),
+    timeoutMs: 60_000,
+    open: async (name) => brokers.find(({ config }) => config.broker === name) as AdminBroker,
+  };
+}

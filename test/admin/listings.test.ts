@@ -1,0 +1,78 @@
+import { expect, test, vi } from "vitest";
+import { createAdmin } from "../../admin/connect.ts";
+import { formatCommand } from "../../cli/admin/command.ts";
+import { destinationRows, drainRows, linkRows } from "../../core/broker/state/rows.ts";
+import type { LinkId } from "../../core/ids.ts";
+import type { LinkRecord } from "../../core/link/link.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
+
+test("measures only a page, or the likely backlogs, of 2,000 queues on 10 brokers", async () => {
+  const names = Array.from({ length: 10 }, (_, index) => `b${index}`);
+  const input = {
+    network: "n",
+    brokers: Object.fromEntries(names.map((name) => [name, { region }])),
+  };
+  const respond = vi.fn(({ QueueUrl }: { QueueUrl: string }) => ({
+    Attributes: { ApproximateNumberOfMessages: QueueUrl.endsWith("q999") ? "7" : "0" },
+  }));
+  const brokers = names.map((name) => createFakeBroker(input, name, respond));
+  for (const { stateStore } of brokers) {
+    for (let index = 0; index < 2_000; index += 1) {
+      const destination = { kind: "queue", name: `q${index}` } as const;
+      await destinationRows(stateStore).write(
+        `queue://q${index}`,
+        { destination, owner: "auto", madeAt: 1 },
+        undefined,
+      );
+    }
+    const reading = { at: 1, since: 1, isEmpty: false };
+    await drainRows(stateStore).write(
+      "queue://q999",
+      { pass: "", leaseUntil: 0, reading },
+      undefined,
+    );
+  }
+  const admin = createAdmin(toNetwork(brokers));
+  expect(await admin.listDestinations({ offset: 100 })).toMatchObject({
+    total: 20_000,
+    nextOffset: 150,
+  });
+  expect(respond).toHaveBeenCalledTimes(50);
+
+  const status = await admin.status({ broker: "b3", maxQueues: 5 });
+  expect(status.backlogs).toMatchObject([{ destination: "queue://q999", depth: { waiting: 7 } }]);
+  expect(status.brokers).toMatchObject([{ unreadQueues: 1_995 }]);
+});
+
+test.for<[string, Partial<LinkRecord>]>([
+  ["was stopped", { commanded: { run: "stop", counter: 1 } }],
+  ["no longer probed", { answeredAt: 1 }],
+  ["cannot send", { state: "interrupted" }],
+  ["no answer", { state: "waiting for peer" }],
+  ["same file", { state: "configuration differs" }],
+])("reports a link problem with the text %j", async ([text, changes]) => {
+  const broker = createFakeBroker(
+    { network: "n", brokers: { a: { region }, b: { region } }, links: ["a -> b"] },
+    "a",
+    () => ({}),
+  );
+  const link = "a:a-b" as LinkId;
+  await linkRows(broker.stateStore).write(
+    link,
+    { link, state: "started", probedAt: 1, answeredAt: Date.now(), lag: 1, ...changes },
+    undefined,
+  );
+  expect(await createAdmin(toNetwork([broker])).status()).toMatchObject({
+    healthy: false,
+    problems: [{ message: expect.stringContaining(text) }],
+  });
+});
+
+test("quotes names in a suggested command, and uses its broker's region", () => {
+  const flags = { network: "n", broker: "us", region };
+  expect(
+    formatCommand(["consumers", "it's.>", "--broker", "eu"], flags, [
+      { broker: "eu", region: "eu-west-1" },
+    ]),
+  ).toBe("spanmq consumers 'it'\\''s.>' --broker eu --network n --region eu-west-1");
+});

@@ -1,0 +1,95 @@
+import type { Message } from "@aws-sdk/client-sqs";
+import { expect, test } from "vitest";
+import { redrive } from "../../admin/dead-letters/redrive.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
+
+interface SqsInput {
+  readonly QueueUrl: string;
+  readonly Entries?: readonly { Id: string; MessageBody?: string; VisibilityTimeout?: number }[];
+}
+
+const input = {
+  network: "n",
+  brokers: { a: { region }, b: { region } },
+  links: ["b -> a"],
+  jmsBridges: [
+    {
+      name: "copy",
+      source: { broker: "a", destination: "topic://in" },
+      target: { broker: "b", destination: "out" },
+      qualityOfServiceMode: "DUPLICATES_OK" as const,
+    },
+  ],
+};
+const movedFrom = { DeadLetterQueueSourceArn: `arn:aws:sqs:${region}:000000000000:spanmq-n-a-q-x` };
+
+test.for<[string, Message]>([
+  ["sys-control", withReason("control")],
+  ["sys-feed", withReason("feed")],
+  ["in-b-", withReason("inbound b:b-a")],
+  ["s-bridge-copy", withReason("bridge copy")],
+  ["sys-ingress", withReason("queue://x")],
+  ["sys-ingress.fifo", withReason("queue://x.fifo")],
+  ["sys-feed", inEnvelopeFrom("a")],
+  ["in-b-", inEnvelopeFrom("b")],
+  ["q-x", { ...withReason("control"), Attributes: movedFrom }],
+])("returns a system dead letter to %s, and only then deletes it", async ([target, message]) => {
+  const { calls } = await runRedrive([message]);
+  expect(calls).toEqual([expect.stringContaining(`send spanmq-n-a-${target}`), "delete"]);
+});
+
+test.for<[string, Message]>([
+  ["comes from a removed link", withReason("inbound gone:link")],
+  ["comes from a removed bridge", withReason("bridge gone")],
+  ["arrived after the start", { Attributes: { ...movedFrom, SentTimestamp: "9000000000000" } }],
+])("keeps a dead letter that %s", async ([, message]) => {
+  expect(await runRedrive([message])).toMatchObject({ redriven: 0, calls: ["release"] });
+});
+
+test("keeps a FIFO group whose first send gets no response", async () => {
+  const message = { Attributes: { ...movedFrom, MessageGroupId: "g", SequenceNumber: "1" } };
+  const { calls, failed } = await runRedrive([message, message], "send");
+  expect(calls).toEqual(["send spanmq-n-a-q-x", "release"]);
+  expect(failed.map(({ error }) => error).join()).toMatch(/may or may not.*earlier message/);
+});
+
+test("stops after a failed delete, and reports the possible duplicate", async () => {
+  expect(await runRedrive([withReason("control")], "delete")).toMatchObject({
+    redriven: 0,
+    complete: false,
+    failed: [{ error: expect.stringContaining("sent but not deleted") }],
+  });
+});
+
+async function runRedrive(messages: readonly Message[], timesOut?: "send" | "delete") {
+  const waiting = messages.map((message, index) => ({
+    MessageId: `m${index}`,
+    Body: "body",
+    ...message,
+  }));
+  const calls: string[] = [];
+  function respond(request: SqsInput): unknown {
+    const { QueueUrl, Entries } = request;
+    if (!Entries) return "WaitTimeSeconds" in request ? { Messages: waiting.splice(0) } : {};
+    const settlement = Entries[0]?.VisibilityTimeout === 0 ? "release" : "delete";
+    const call = Entries[0]?.MessageBody ? `send ${QueueUrl.split("/").at(-1)}` : settlement;
+    calls.push(call);
+    if (timesOut && call.startsWith(timesOut))
+      throw Object.assign(new Error("no response"), { name: "TimeoutError" });
+    return { Successful: Entries };
+  }
+  const network = toNetwork([createFakeBroker(input, "a", respond)]);
+  return { ...(await redrive(network, { broker: "a", queue: "system" })), calls };
+}
+
+function withReason(destination: string): Message {
+  const StringValue = JSON.stringify({ reason: "undecodable", why: "test", destination });
+  return { MessageAttributes: { "SpanMQ.deadLetter": { DataType: "String", StringValue } } };
+}
+
+function inEnvelopeFrom(broker: string): Message {
+  const TopicArn = `arn:aws:sns:${region}:000000000000:spanmq-n-${broker}-t-news`;
+  return {
+    Body: JSON.stringify({ Type: "Notification", MessageId: "1", TopicArn, Message: "body" }),
+  };
+}
