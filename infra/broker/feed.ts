@@ -9,7 +9,7 @@ import {
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
 import { getTopicSources } from "../iam/existing.ts";
-import { allowTopics, denyOthers } from "../iam/policies.ts";
+import { allowRoles, allowTopics, denyOthers } from "../iam/policies.ts";
 import { receiveActions } from "../iam/roles.ts";
 
 export interface FeedProps {
@@ -17,6 +17,7 @@ export interface FeedProps {
   readonly dispatch: BrokerFunction;
   readonly timeoutSeconds: number;
   readonly deadLetters: Queue;
+  readonly operatorsRoleArn?: string | undefined;
 }
 
 /**
@@ -30,7 +31,7 @@ export class Feed extends Construct {
   constructor(
     scope: Construct,
     id: string,
-    { local, dispatch, timeoutSeconds, deadLetters }: FeedProps,
+    { local, dispatch, timeoutSeconds, deadLetters, operatorsRoleArn }: FeedProps,
   ) {
     super(scope, id);
     const queueName = local.feedQueue();
@@ -44,6 +45,7 @@ export class Feed extends Construct {
       name: queueName,
       deadLetters,
       deadLettersName: local.deadLettersQueue,
+      operatorsRoleArn,
     });
     dispatch.allow({ actions: receiveActions, resources: [local.queueArn(queueName)] });
     addQueueEventSource(this, "Batches", {
@@ -58,16 +60,23 @@ interface FeedQueues {
   readonly name: string;
   readonly deadLetters: Queue;
   readonly deadLettersName: string;
+  /** May also send to the feed, to redrive its dead letters. */
+  readonly operatorsRoleArn?: string | undefined;
 }
 
 /** Lets only this broker's topics send to a feed, and lets SNS dead-letter failed deliveries. */
 export function restrictFeedAccess(
   local: Addresses,
-  { feed, name, deadLetters, deadLettersName }: FeedQueues,
+  { feed, name, deadLetters, deadLettersName, operatorsRoleArn }: FeedQueues,
 ): void {
   const resource = local.queueArn(name);
   const topics = getTopicSources(local);
   feed.addToResourcePolicy(allowTopics(resource, topics, []));
-  feed.addToResourcePolicy(denyOthers("sqs:SendMessage", resource, { topics }));
+  const roleArns = operatorsRoleArn ? [operatorsRoleArn] : undefined;
+  if (roleArns)
+    feed.addToResourcePolicy(allowRoles({ actions: ["sqs:SendMessage"], resource, roleArns }));
+  feed.addToResourcePolicy(
+    denyOthers("sqs:SendMessage", resource, { topics, ...(roleArns && { roleArns }) }),
+  );
   deadLetters.addToResourcePolicy(allowTopics(local.queueArn(deadLettersName), topics, []));
 }

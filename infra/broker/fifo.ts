@@ -16,6 +16,7 @@ export interface FifoResourcesProps {
   readonly local: Addresses;
   readonly dispatch: BrokerFunction;
   readonly timeoutSeconds: number;
+  readonly operatorsRoleArn?: string | undefined;
 }
 
 /**
@@ -44,7 +45,7 @@ export class FifoResources extends Construct {
   /** Creates the FIFO feed queue unless it exists. */
   addFeed(): void {
     if (this.feed) return;
-    const { local } = this.#props;
+    const { local, operatorsRoleArn } = this.#props;
     const name = local.feedQueue(true);
     this.feed = this.#createDispatchQueue("Feed", name);
     restrictFeedAccess(local, {
@@ -52,6 +53,7 @@ export class FifoResources extends Construct {
       name,
       deadLetters: this.deadLetters,
       deadLettersName: local.deadLettersFifoQueue,
+      operatorsRoleArn,
     });
   }
 

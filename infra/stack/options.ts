@@ -16,7 +16,7 @@ export interface BrokerStackOptions extends Omit<StackProps, "env" | "stackName"
    */
   readonly linkConcurrency?: number;
   /**
-   * The ARN of an extra role that may send to inbound queues, for example to redrive messages.
+   * The ARN of an extra role that may send to inbound and feed queues, to redrive messages.
    * @default - only the linked brokers may send
    */
   readonly operatorsRoleArn?: string;
