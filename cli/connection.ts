@@ -52,7 +52,7 @@ export async function openConnection(flags: ConnectionFlags): Promise<Connection
 }
 
 /** Calls `connect` for the broker that the flags select, and explains a missing local network. */
-export async function connectToBroker<T>(
+async function connectToBroker<T>(
   flags: ConnectionFlags,
   connect: (options: BrokerOptions) => Promise<T>,
 ): Promise<T> {

@@ -50,7 +50,7 @@ export function printListing<T>(
   requireReachable(listing);
 }
 
-export function requireReachable({ unreachable }: Pick<Listing<unknown>, "unreachable">): void {
+function requireReachable({ unreachable }: Pick<Listing<unknown>, "unreachable">): void {
   const lines = unreachable.map(
     ({ broker, region, error }) => `Broker ${broker} (${region}) is unreachable: ${error}`,
   );

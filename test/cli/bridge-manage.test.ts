@@ -85,7 +85,7 @@ test("stops a bridge, reports its failure and starts it again", async () => {
 test("explains an unknown bridge", async () => {
   expect(await run("pause", "plian")).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("found plain,"),
+    stderr: expect.stringContaining("found large, mirror, move, ordered, plain,"),
   });
   await expect(admin.getBridge("bakc")).rejects.toMatchObject({ code: "BRIDGE_NOT_FOUND" });
   const missing = await connectBridgeFunction({ ...getOptions("us"), functionName: "missing" });
