@@ -48,7 +48,7 @@ export interface StandaloneBridge extends AsyncDisposable {
 
 const endKeys = ["source", "target", "deadLetters", "unmatched", "store"];
 
-const nodeHost: BridgeHost = {
+export const nodeHost: BridgeHost = {
   now: () => Date.now(),
   schedule(delayMs, task) {
     const timer = setTimeout(task, delayMs);

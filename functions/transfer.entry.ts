@@ -1,45 +1,10 @@
-import { randomUUID } from "node:crypto";
-import type { SQSClient } from "@aws-sdk/client-sqs";
 import type { Context } from "aws-lambda";
-import {
-  createParkedQueue,
-  createQueueInfo,
-  createRetryQueue,
-  createSourceQueue,
-} from "../aws/bridge/queues.ts";
-import { createRoleCredentials } from "../aws/bridge/role.ts";
-import { createBridgeSender } from "../aws/bridge/sender.ts";
-import { createBridgeStore } from "../aws/bridge/store.ts";
-import { createVerifier, loadSigner, sha256 } from "../aws/crypto/keys.ts";
-import { createDynamoAudit } from "../aws/dynamodb/audit.ts";
-import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
-import { createEventSourceSwitch } from "../aws/lambda/event-source.ts";
-import { createViewCache } from "../aws/memory/view-cache.ts";
-import { parseEndpointArn, parseQueueArn } from "../aws/shared/addresses.ts";
-import {
-  createDynamoClients,
-  createLambdaClients,
-  createSnsClients,
-  createSqsClients,
-  createSsmClients,
-  createStsClients,
-} from "../aws/shared/clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
-import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
-import { bridgeEncoding } from "../core/broker/header-encoding.ts";
-import { toDestination } from "../core/destination/destination.ts";
-import { brokerId } from "../core/ids.ts";
-import { encodeBridged, type Sender } from "../core/message/encode/encode.ts";
-import type { ViewReader } from "../core/ports/state.ts";
-import { type BridgeEnvironment, readBridgeEnvironment } from "./environment/bridge.ts";
+import { createBridgeSinks, createTransferPorts } from "./bridge/wiring.ts";
+import { readBridgeEnvironment } from "./environment/bridge.ts";
 import { createLazy } from "./shared/lazy.ts";
-import { getRemoteCallLimits } from "./shared/time-reserve.ts";
 import { createTransferObserver } from "./telemetry/bridge.ts";
-import { createPowertoolsSinks } from "./telemetry/broker.ts";
-import { createTransferHandler, type TransferPorts } from "./transfer.ts";
-
-/** A standalone bridge has no broker. It does not sign messages and trusts no signatures. */
-const standaloneBrokerId = brokerId("none");
+import { createTransferHandler } from "./transfer.ts";
 
 /**
  * Connects the transfer handler, which runs one JMS bridge, to the AWS adapters. The local runtime
@@ -47,132 +12,9 @@ const standaloneBrokerId = brokerId("none");
  */
 export async function create(env: Environment) {
   const environment = readBridgeEnvironment(env);
-  const { setup, bridge, broker, source, timeoutSeconds, ordersArn: retryQueueArn } = environment;
-  const target = parseEndpointArn(environment.target.arn);
-  const undelivered = parseQueueArn(environment.undeliveredArn);
-  const { region } = undelivered;
-  const sqs = createSqsClients(setup)(region);
-  const dynamo = createDynamoClients(setup)(region);
-  const handlerTimeoutMs = 1_000 * timeoutSeconds;
-  const sourceUrl = parseQueueArn(source.queueArn).url;
-  const sinks = createPowertoolsSinks(
-    broker ? brokerId(broker.id) : standaloneBrokerId,
-    "spanmq-transfer",
-  );
-  const signingIdentity = await loadSigningIdentity(environment, region);
-  // Reads the configuration and public keys of the broker that runs this bridge, if there is one.
-  // `brainTable` is the name of that broker's state table.
-  const brokerState =
-    broker &&
-    createViewCache(
-      createDynamoStateStore({ dynamo, table: broker.brainTable, now: Date.now }),
-      Date.now,
-    );
-  // How the `SpanMQ` message attribute is encoded on a target topic: JSON or base64.
-  const loadTopicEncoding = async () =>
-    brokerState
-      ? bridgeEncoding(await brokerState.broker(), bridge.name)
-      : (environment.headerEncoding ?? "base64");
-  // "ingress" is the queue in which a broker accepts messages to route, so each message must name
-  // its destination. "place" is any other queue or topic.
-  const targetKind = environment.target.ingress ? "ingress" : "place";
-  // A received message must stay hidden for a whole invocation. After a crash it must reappear
-  // before the retry request does, which is hidden for six timeouts.
-  const parkedVisibilitySeconds = 2 * timeoutSeconds;
-  const ports: TransferPorts = {
-    bridge,
-    hash: sha256,
-    encode: (messages) => encodeBridged(messages, targetKind, signingIdentity),
-    targets: createTargets(environment, sqs),
-    store: createBridgeStore({
-      dynamo,
-      table: environment.auditTable,
-      bridge: bridge.name,
-      onCountsLost: ({ message }) =>
-        sinks.log("warn", "counts-lost", { bridge: bridge.name, why: message }),
-    }),
-    queueInfo: createQueueInfo(sqs, environment.detached ? undefined : sourceUrl, undelivered.url),
-    // Records each transfer, so that a redelivered message is recognised as a duplicate.
-    audit: createDynamoAudit({ dynamo, table: environment.auditTable }),
-    sourceQueue: createSourceQueue(sqs, sourceUrl),
-    // The undelivered queue, where messages are parked (stored) while the target is unavailable.
-    parked: createParkedQueue(sqs, undelivered.url, parkedVisibilitySeconds),
-    // Lets the bridge stop reading its source during such an outage.
-    eventSource: createSourceSwitch(environment, region),
-    // Delayed requests that the bridge sends to itself, to retry the parked messages.
-    orders: createRetryQueue(sqs, parseQueueArn(retryQueueArn).url),
-    newAttempt: randomUUID,
-    handlerTimeoutMs,
-    loadSourceContext: createSourceContextLoader(environment, brokerState),
-    ...(target.service === "sns" && { loadTopicEncoding }),
-    redelivery: createRedeliveryScheduler(sqs),
-    ordersArn: retryQueueArn,
-  };
+  const sinks = createBridgeSinks(environment);
+  const ports = await createTransferPorts(environment, sinks);
   return createTransferHandler(ports, createTransferObserver(sinks), Date.now);
-}
-
-function createTargets(environment: BridgeEnvironment, sqs: SQSClient): TransferPorts["targets"] {
-  const { setup, targetRole, unmatchedArn, timeoutSeconds } = environment;
-  const target = parseEndpointArn(environment.target.arn);
-  const unmatched = unmatchedArn === undefined ? undefined : parseQueueArn(unmatchedArn);
-  const limits = getRemoteCallLimits({ handlerTimeoutMs: 1_000 * timeoutSeconds });
-  const targetSetup = targetRole
-    ? {
-        ...setup,
-        credentials: createRoleCredentials(
-          createStsClients(setup, limits)(setup.region),
-          targetRole,
-          environment.bridge.name,
-        ),
-      }
-    : setup;
-  return createBridgeSender({
-    target,
-    undelivered: parseQueueArn(environment.undeliveredArn),
-    deadLetters: parseQueueArn(environment.deadLettersArn),
-    unmatched: unmatched && {
-      queue: unmatched,
-      sqs: createSqsClients(setup, limits)(unmatched.region),
-    },
-    sqs,
-    targetSqs: createSqsClients(targetSetup, limits)(target.region),
-    targetSns: createSnsClients(targetSetup, limits)(target.region),
-  });
-}
-
-function createSourceSwitch(
-  { setup, functionName, source, detached }: BridgeEnvironment,
-  region: string,
-): TransferPorts["eventSource"] {
-  if (detached) return { turn: async () => true };
-  const lambda = createLambdaClients(setup)(region);
-  return createEventSourceSwitch({ lambda, functionName, queueArn: source.queueArn });
-}
-
-/** Loads the identity with which a broker's bridge signs its messages. */
-async function loadSigningIdentity(
-  { setup, broker }: BridgeEnvironment,
-  region: string,
-): Promise<Sender | undefined> {
-  if (!broker) return undefined;
-  const signer = await loadSigner(createSsmClients(setup)(region), broker.keyParameter);
-  return { broker: brokerId(broker.id), signer, hash: sha256 };
-}
-
-/** Returns a loader for what decoding needs: the source's JMS name and the trusted public keys. */
-function createSourceContextLoader(
-  { source: { destination, topicArn }, broker }: BridgeEnvironment,
-  brokerState: ViewReader | undefined,
-): TransferPorts["loadSourceContext"] {
-  const sourceDestination = toDestination(destination);
-  const topicOf = topicArn && ((arn: string) => (arn === topicArn ? sourceDestination : undefined));
-  return async () => ({
-    self: broker ? brokerId(broker.id) : standaloneBrokerId,
-    hash: sha256,
-    verify: createVerifier((await brokerState?.broker())?.keys ?? []),
-    destination: sourceDestination,
-    ...(topicOf && { topicOf }),
-  });
 }
 
 const getHandler = createLazy(() => create(process.env));

@@ -34,7 +34,7 @@ export interface TransferPorts extends Omit<BridgePorts, "source" | "topicEncodi
   readonly ordersArn: string;
 }
 
-const managementSchema = z.object({
+export const managementSchema = z.object({
   command: z.enum(["status", "start", "stop", "pause", "resume"]),
 });
 const retryRequestSchema = jsonText.pipe(z.object({ attempt: z.string() }));
@@ -84,8 +84,8 @@ async function handleBatch(
 }
 
 /** Wraps the store, to report the update with which the bridge enters the `failed` state. */
-function observeFailures(
-  { store, bridge }: TransferPorts,
+export function observeFailures(
+  { store, bridge }: Pick<TransferPorts, "store" | "bridge">,
   observer: TransferObserver,
 ): BridgePorts["store"] {
   return {

@@ -1,6 +1,7 @@
 /** The public CDK API, published as `spanmq/cdk`. */
 export { defineNetwork, type NetworkInput } from "../core/config/define-network.ts";
 export type { Network } from "../core/config/network.ts";
+export type { AmqpBridgeProps, AmqpEnd } from "./bridge/amqp/props.ts";
 export { JmsBridge } from "./bridge/jms-bridge.ts";
 export type { JmsBridgeProps } from "./bridge/props.ts";
 export { type ExistingDestination, withExisting } from "./config/existing.ts";

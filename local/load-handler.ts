@@ -4,6 +4,7 @@ import type { HandlerModule } from "./template/resource-type.ts";
 
 /** Keyed by a function's `spanmq:entry` metadata. The bundler needs literal import paths. */
 const brokerHandlers = new Map<string, () => Promise<unknown>>([
+  ["functions/amqp.entry.ts", () => import("../functions/amqp.entry.ts")],
   ["functions/control.entry.ts", () => import("../functions/control.entry.ts")],
   ["functions/deployment.entry.ts", () => import("../functions/deployment.entry.ts")],
   ["functions/dispatch.entry.ts", () => import("../functions/dispatch.entry.ts")],

@@ -1,5 +1,6 @@
 import type { EmbeddedAws } from "./embedded-aws.ts";
 import { environmentFor } from "./endpoints.ts";
+import { createLocalAmqpHost } from "./lambda/amqp-host.ts";
 import { type EventSource, startEventSource } from "./lambda/event-source.ts";
 import { startSchedule } from "./lambda/schedule.ts";
 import { createResources } from "./template/create-resources.ts";
@@ -31,13 +32,18 @@ export async function startStack(
   const clients = aws.clientsFor(region);
   // Roles are not emulated. A function that assumes one must fail here instead of calling AWS.
   const environment = { ...environmentFor(endpoints, region), AWS_ENDPOINT_URL_STS: endpoints.ssm };
+  const stopping = new AbortController();
+  const amqpHost = createLocalAmqpHost(stopping.signal);
   const context: StackContext = {
     stackName,
     region,
     clients,
     functions,
     environment,
-    load,
+    async load(entry) {
+      const module = await load(entry);
+      return { create: (variables) => module.create(variables, amqpHost) };
+    },
     providers: new Map(),
     sources: [],
     schedules: [],
@@ -47,18 +53,23 @@ export async function startStack(
     aws.eventSources.add(source, () =>
       startEventSource(source, { endpoint: endpoints.sqs, invoke: functions.invoke, onFault }),
     );
-  const schedules = (tick ? context.schedules : []).map((schedule) =>
+  // The schedule of an AMQP source acts as an event source, so it starts at once and always runs.
+  const polls = context.schedules.filter(({ input }) => "poll" in Object(input));
+  const ticks = context.schedules.filter((schedule) => !polls.includes(schedule));
+  for (const { functionArn, input } of polls) functions.invokeAsync(functionArn, input);
+  const schedules = (tick ? context.schedules : polls).map((schedule) =>
     startSchedule(schedule, () => functions.invokeAsync(schedule.functionArn, schedule.input)),
   );
   return {
     async tickNow() {
       await Promise.all(
-        context.schedules.map(({ functionArn, input }) =>
+        ticks.map(({ functionArn, input }) =>
           functions.invoke(functionArn, structuredClone(input)),
         ),
       );
     },
     stop() {
+      stopping.abort();
       for (const schedule of schedules) schedule.stop();
     },
   };

@@ -16,6 +16,7 @@ export interface Bundle {
 
 /** Each handler's maximum minified size in KB. It catches dependencies that slow cold starts. */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
+  amqp: 1000,
   dispatch: 650,
   control: 750,
   deployment: 550,

@@ -9,8 +9,11 @@ import { maxPayloadBytes } from "../shared/batches.ts";
 import { countWireBytes } from "../shared/codec.ts";
 import { type OutgoingMessage, publishToTopic, sendInGroups, sendToQueue } from "../shared/send.ts";
 
+const noTargetError = "the bridge has no SQS or SNS target; deploy the stack again";
+
 export interface BridgeSenderOptions {
-  readonly target: Endpoint;
+  /** Undefined if the target is outside AWS. See `withExternalTarget`. */
+  readonly target: Endpoint | undefined;
   /** Where messages are parked while the target is unavailable. */
   readonly undelivered: QueueEndpoint;
   readonly deadLetters: QueueEndpoint;
@@ -44,6 +47,19 @@ export function createBridgeSender(options: BridgeSenderOptions): BridgeSender {
   };
 }
 
+/** Sends the target's messages through `target`, and all others through `queues`. */
+export function withExternalTarget(queues: BridgeSender, target: BridgeSender): BridgeSender {
+  return {
+    sendBatch: (requests) =>
+      sendInGroups(
+        requests,
+        ({ to }) => to,
+        (to, group) => (to === "target" ? target : queues).sendBatch(group),
+      ),
+    checkAvailability: () => target.checkAvailability(),
+  };
+}
+
 function sendMessages(
   options: BridgeSenderOptions,
   to: BridgePlan,
@@ -53,6 +69,7 @@ function sendMessages(
   const messages = requests.map(({ wire }) => ({ wire }));
   switch (to) {
     case "target":
+      if (!target) throw new Error(noTargetError);
       return target.service === "sns"
         ? publishToTopic(targetSns, target.arn, requests)
         : sendToQueue(targetSqs, target.url, requests);
@@ -70,6 +87,7 @@ function sendMessages(
 
 function readTargetAttributes(options: BridgeSenderOptions): Promise<unknown> {
   const { target, targetSqs, targetSns } = options;
+  if (!target) return Promise.reject(new Error(noTargetError));
   if (target.service === "sns") {
     return targetSns.send(new GetTopicAttributesCommand({ TopicArn: target.arn }));
   }

@@ -112,7 +112,7 @@ async function checkQueue(sqs: SQSClient, url: string): Promise<void> {
 }
 
 /** Copies properties into the free attribute slots, for consumers that use a plain AWS SDK. */
-function encodeWithAttributes(message: Message): WireMessage {
+export function encodeWithAttributes(message: Message): WireMessage {
   const wire = encodeBridged([message], "place")[0] as WireMessage;
   const attributes = Object.entries(wire.attributes);
   for (const [name, property] of Object.entries(message.properties)) {

@@ -1,5 +1,7 @@
 import * as z from "zod";
 import { type AwsSetup, type Environment, readAwsSetup } from "../../aws/shared/setup.ts";
+import { amqpEndSchema } from "../../core/config/amqp/schema.ts";
+import { getAmqpAddress } from "../../core/config/amqp/url.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { type BridgeRoute, getBrokerEndId } from "../../core/jms-bridge/echo.ts";
@@ -7,6 +9,8 @@ import type { JmsBridge } from "../../core/jms-bridge/jms-bridge.ts";
 import { jsonText, parseOrThrow } from "./parse.ts";
 
 const arn = z.string().startsWith("arn:");
+/** An end on an AMQP broker has this instead of an ARN. */
+const amqp = amqpEndSchema.optional();
 const bridgeSchema = z.object({
   name: z.string(),
   qualityOfServiceMode: z.enum(["AT_MOST_ONCE", "DUPLICATES_OK", "ONCE_AND_ONLY_ONCE"]),
@@ -27,9 +31,23 @@ const bridgeSchema = z.object({
   /** The role with which the function sends to the target. */
   targetRole: z.object({ roleArn: arn, externalId: z.string().optional() }).optional(),
   /** The queue that the function consumes, the source's JMS name, and the source topic, if any. */
-  source: z.object({ queueArn: arn, destination: z.string(), topicArn: arn.optional() }),
+  source: z
+    .object({ queueArn: arn.optional(), destination: z.string(), topicArn: arn.optional(), amqp })
+    .refine((end) => end.queueArn ?? end.amqp, "needs queueArn or amqp"),
   /** `ingress` is true if the target is a broker's ingress queue, where producers send. */
-  target: z.object({ arn, destination: z.string(), ingress: z.boolean() }),
+  target: z
+    .object({ arn: arn.optional(), destination: z.string(), ingress: z.boolean(), amqp })
+    .refine((end) => end.arn ?? end.amqp, "needs arn or amqp"),
+  /** How the function reads an AMQP source. */
+  polling: z
+    .object({
+      maxBatchSize: z.number(),
+      maxBatchTime: z.number(),
+      pollSeconds: z.number().optional(),
+      clientID: z.string().optional(),
+      subscriptionName: z.string().optional(),
+    })
+    .optional(),
   /** The queue in which messages are parked while the target is unavailable. */
   undeliveredArn: arn,
   deadLettersArn: arn,
@@ -98,18 +116,26 @@ function toBridge(settings: Settings): JmsBridge {
     route: toRoute(settings),
     // The stack sends topic messages through the ingress queue only in this case.
     parallelsLink: target.ingress && destination.kind === "topic",
-    ...(isFifoName(target.arn) && { fifoTarget: target.ingress ? "shared" : "dedicated" }),
+    ...(isFifoName(target.arn ?? "") && { fifoTarget: target.ingress ? "shared" : "dedicated" }),
   };
 }
 
-function toRoute({ ends, source, target }: Settings): BridgeRoute {
+export function toRoute({
+  ends,
+  source,
+  target,
+}: Pick<Settings, "ends" | "source" | "target">): BridgeRoute {
   return {
     sourceId: ends?.source
       ? getBrokerEndId(ends.network, ends.source, toDestination(source.destination))
-      : (source.topicArn ?? source.queueArn),
+      : getExternalEndId(source.amqp, source.topicArn ?? source.queueArn),
     targetId: ends?.target
       ? getBrokerEndId(ends.network, ends.target, toDestination(target.destination))
-      : target.arn,
+      : getExternalEndId(target.amqp, target.arn),
     network: ends?.source && ends.network,
   };
+}
+
+function getExternalEndId(amqpEnd: Settings["source"]["amqp"], endArn = ""): string {
+  return amqpEnd ? getAmqpAddress(amqpEnd) : endArn;
 }

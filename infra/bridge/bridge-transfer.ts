@@ -1,9 +1,12 @@
 import { ArnFormat, Duration, Stack } from "aws-cdk-lib";
+import { Metric, Stats } from "aws-cdk-lib/aws-cloudwatch";
 import type { Table } from "aws-cdk-lib/aws-dynamodb";
 import { EventSourceMapping } from "aws-cdk-lib/aws-lambda";
 import type { Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
+import type { AmqpEndConfig } from "../../core/config/amqp/schema.ts";
 import type { JmsBridgeConfig } from "../../core/config/jms-bridge.ts";
+import { Tick } from "../broker/tick.ts";
 import { auditActions } from "../constructs/audit-table.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import { BrokerFunction, type Permission } from "../constructs/function.ts";
@@ -17,6 +20,9 @@ import { consumeActions } from "../iam/grants.ts";
 /** What a sender to an encrypted queue or topic needs on its KMS key. */
 export const sendKeyActions = ["kms:Decrypt", "kms:GenerateDataKey*"];
 
+/** A poll reads for up to a minute. The rest allows for slow connections and disconnections. */
+const pollerTimeoutSeconds = 120;
+
 export interface BridgeTransferProps
   extends Pick<
     JmsBridgeConfig,
@@ -27,6 +33,7 @@ export interface BridgeTransferProps
     | "failureRetryInterval"
     | "addMessageIDInHeader"
     | "maxRetries"
+    | "polling"
   > {
   /** A selector that the function applies itself. */
   readonly selector?: string | undefined;
@@ -47,16 +54,18 @@ export interface BridgeTransferProps
     | { readonly roleArn: string; readonly externalId: string | undefined }
     | undefined;
   readonly source: {
-    /** The queue that the function polls. */
-    readonly queueArn: string;
+    /** The queue that the function polls. Absent for an AMQP source. */
+    readonly queueArn?: string;
+    readonly amqp?: AmqpEndConfig;
     /** The source as a JMS destination, such as `queue://legacy`. */
     readonly destination: string;
     /** Set if the source is a topic, to which the queue is subscribed. */
     readonly topicArn?: string;
   };
   readonly target: {
-    /** The queue or topic that the function sends to. */
-    readonly arn: string;
+    /** The queue or topic that the function sends to. Absent for an AMQP target. */
+    readonly arn?: string;
+    readonly amqp?: AmqpEndConfig;
     /** The target as a JMS destination. */
     readonly destination: string;
     /** True if `arn` is a broker's ingress queue. That broker routes to `destination`. */
@@ -109,7 +118,8 @@ export class BridgeTransfer extends Construct {
   constructor(scope: Construct, id: string, props: BridgeTransferProps) {
     super(scope, id);
     this.#props = props;
-    const { queueNames, timeoutSeconds, functionName } = props;
+    const { queueNames, functionName, source, target } = props;
+    const timeoutSeconds = source.amqp ? pollerTimeoutSeconds : props.timeoutSeconds;
     this.undelivered = createBrokerQueue(this, "Undelivered", {
       queueName: queueNames?.undelivered,
     });
@@ -129,7 +139,7 @@ export class BridgeTransfer extends Construct {
     this.handler = new BrokerFunction(this, "Transfer", {
       functionName,
       roleName: props.roleName,
-      entry: "functions/transfer.entry.ts",
+      entry: source.amqp || target.amqp ? "functions/amqp.entry.ts" : "functions/transfer.entry.ts",
       timeoutSeconds,
       memorySize: 512,
       environment: {
@@ -153,12 +163,35 @@ export class BridgeTransfer extends Construct {
     return !this.#props.detached;
   }
 
+  /** For an AMQP source: 1 while the bridge is retrying or has failed, and otherwise 0. */
+  get downMetric(): Metric | undefined {
+    const { source, broker, name } = this.#props;
+    if (!source.amqp || !this.readsSource) return undefined;
+    return new Metric({
+      namespace: "SpanMQ",
+      metricName: "bridge-down",
+      dimensionsMap: {
+        service: "spanmq-transfer",
+        broker: broker?.id ?? "none",
+        link: `bridge ${name}`,
+      },
+      statistic: Stats.MAXIMUM,
+      period: Duration.minutes(1),
+    });
+  }
+
+  /** Invokes the function every minute to read its AMQP source. */
+  startPolling(scope: Construct, id: string): void {
+    new Tick(scope, id, { control: this.handler.function, input: { poll: true } });
+  }
+
   /**
    * Connects the source queue to the function. Deploy the returned mapping last: once it exists,
    * every failed invocation counts towards the source's `maxReceiveCount`.
    */
   start(scope: Construct, id: string): EventSourceMapping {
     const { source, maxBatchSize, batchWindow, fifoSource } = this.#props;
+    if (!source.queueArn) throw new Error("an AMQP source has no queue: call startPolling");
     return new EventSourceMapping(scope, id, {
       target: this.handler.function,
       eventSourceArn: source.queueArn,
@@ -192,6 +225,7 @@ export class BridgeTransfer extends Construct {
       detached: props.detached || undefined,
       ends: props.ends,
       targetRole: props.targetRole,
+      polling: props.polling && { ...props.polling, maxBatchSize: props.maxBatchSize },
     });
   }
 

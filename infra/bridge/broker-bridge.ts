@@ -18,6 +18,7 @@ import type { DeclaredQueue } from "../destinations/declared-queue.ts";
 import { getKeyPermission } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
 import { rowReadActions } from "../iam/scopes.ts";
+import { attachToVpc, grantLogin } from "./amqp/access.ts";
 import { BridgeTransfer, type BridgeTransferProps, sendKeyActions } from "./bridge-transfer.ts";
 import { createInputQueue, getFifoInputVisibilitySeconds, TopicSource } from "./topic-source.ts";
 
@@ -67,7 +68,7 @@ export class BrokerBridge extends Construct {
       },
       broker: { id: config.broker, brainTable: local.stateTable, keyParameter: local.keyParameter },
       permissions: [
-        { actions: consumeActions, resources: [source.queueArn] },
+        { actions: consumeActions, resources: source.queueArn ? [source.queueArn] : [] },
         targetRole
           ? { actions: ["sts:AssumeRole"], resources: [targetRole.roleArn] }
           : getSendPermission(target.arn),
@@ -79,6 +80,8 @@ export class BrokerBridge extends Construct {
         { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
       ],
     });
+    for (const end of [source, target]) grantLogin(this.transfer.handler, end.amqp);
+    if (bridge.vpc) attachToVpc(this.transfer.handler, bridge.vpc);
   }
 
   /** Prepares the broker's queue that the bridge reads, if any, and connects it to the function. */
@@ -94,7 +97,8 @@ export class BrokerBridge extends Construct {
       if (isFifoEnd(source)) queue.configureForLambda(fifoSeconds);
       else queue.configureForLambda(timeoutSeconds, batchWindow);
     }
-    this.transfer.start(scope, bridge.name);
+    if (source.amqp) this.transfer.startPolling(scope, bridge.name);
+    else this.transfer.start(scope, bridge.name);
   }
 
   /** Returns the queue to poll. Creates it if it serves this bridge alone. */
@@ -105,7 +109,7 @@ export class BrokerBridge extends Construct {
     timeoutSeconds,
   }: BrokerBridgeProps): BridgeTransferProps["source"] {
     const { source } = bridge;
-    if (source.amqp) throw new Error("an AMQP source cannot be deployed yet");
+    if (source.amqp) return { amqp: source.amqp, destination: source.amqp.destination };
     const arn = source.arn ?? local.destinationArn(source.destination);
     const destination =
       source.arn === undefined
@@ -141,7 +145,7 @@ export function resolveBridgeTarget(
   bridge: JmsBridgeConfig,
 ): BridgeTransferProps["target"] {
   const end = bridge.target;
-  if (end.amqp) throw new Error("an AMQP target cannot be deployed yet");
+  if (end.amqp) return { amqp: end.amqp, destination: end.amqp.destination, ingress: false };
   if (end.arn !== undefined)
     return { arn: end.arn, destination: arnToDestination(end.arn), ingress: false };
   const targetBroker = getAddresses(end.broker);
@@ -177,7 +181,8 @@ function arnToDestination(arn: string): string {
 }
 
 /** Returns permission to send to a queue or topic and to check that it is available. */
-export function getSendPermission(arn: string): Permission {
+export function getSendPermission(arn: string | undefined): Permission {
+  if (arn === undefined) return { actions: [], resources: [] };
   return {
     actions:
       arn.split(":")[2] === "sns"

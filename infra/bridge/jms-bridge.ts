@@ -1,13 +1,18 @@
 import { Names, PhysicalName } from "aws-cdk-lib";
+import type { Alarm } from "aws-cdk-lib/aws-cloudwatch";
+import type { Connections } from "aws-cdk-lib/aws-ec2";
 import type { Grant, IGrantable } from "aws-cdk-lib/aws-iam";
 import type { ITopic } from "aws-cdk-lib/aws-sns";
 import type { IQueue, Queue } from "aws-cdk-lib/aws-sqs";
 import { Construct } from "constructs";
-import { resolveRetries } from "../../core/config/jms-bridge.ts";
+import { type PollingConfig, resolveRetries } from "../../core/config/jms-bridge.ts";
+import { BacklogAlarms } from "../constructs/alarms.ts";
 import { AuditTable } from "../constructs/audit-table.ts";
 import type { Permission } from "../constructs/function.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
 import { omitUnavailableProperties } from "../settings/regions.ts";
+import { connectToBrokers } from "./amqp/connections.ts";
+import { type AmqpBridgeProps, type AmqpEnd, isAmqpEnd, toAmqpConfig } from "./amqp/props.ts";
 import { BridgeTransfer, type BridgeTransferProps, sendKeyActions } from "./bridge-transfer.ts";
 import type { JmsBridgeProps } from "./props.ts";
 import { TopicSource } from "./topic-source.ts";
@@ -15,6 +20,7 @@ import { getEndArn, isTopic, validateBridgeProps } from "./validation.ts";
 
 /**
  * Moves messages from one SQS queue or SNS topic to another, with a chosen delivery guarantee.
+ * Either end can instead be on an AMQP 1.0 broker: see `AmqpBridgeProps`.
  *
  * The bridge needs no broker. It creates a Lambda function, a DynamoDB table and three queues, plus
  * a subscription queue if the source is a topic. Create it in the source's region.
@@ -36,12 +42,16 @@ export class JmsBridge extends Construct {
   readonly transfer: BridgeTransfer;
   /** Identifies the bridge to `connectBridgeFunction` and to the `--function` flag. */
   readonly functionName: string;
+  /** The function's security groups, if it runs in a VPC. Allow them at the AMQP broker. */
+  readonly connections: Connections;
+  /** The alarms that `alarmAfterSeconds` creates. They have no actions. */
+  readonly alarms: readonly Alarm[];
 
   /**
    * @throws If a prop is invalid or the source is the target. Also if the source
    * is in another region or its visibility timeout is too short.
    */
-  constructor(scope: Construct, id: string, props: JmsBridgeProps) {
+  constructor(scope: Construct, id: string, props: JmsBridgeProps | AmqpBridgeProps) {
     super(scope, id);
     omitUnavailableProperties(this);
     const errors = validateBridgeProps(this, props);
@@ -62,7 +72,7 @@ export class JmsBridge extends Construct {
       this.deadLetters,
       "This is the bridge's dead-letter queue. Only operators read it.",
     );
-    const sourceQueue = isTopic(source)
+    const input = isTopic(source)
       ? new TopicSource(this, "Subscription", {
           topic: source,
           fifo: source.fifo,
@@ -84,19 +94,27 @@ export class JmsBridge extends Construct {
       functionName: this.functionName,
       // Role names are global, and the same stack may be deployed to two regions.
       roleName: PhysicalName.GENERATE_IF_NEEDED,
-      source: {
-        queueArn: sourceQueue.queueArn,
-        destination: toDestinationName(source),
-        ...(isTopic(source) && { topicArn: source.topicArn }),
-      },
-      target: { arn: getEndArn(target), destination: toDestinationName(target), ingress: false },
-      permissions: [getTargetPermission(props)],
+      source: describeSource(source, input),
+      target: describeTarget(target),
+      permissions: listTargetPermissions(props),
     });
-    const { role } = this.transfer.handler;
-    const consumeGrant = sourceQueue.grantConsumeMessages(role);
-    grantEnds(role, props);
-    if (this.transfer.readsSource)
-      consumeGrant.applyBefore(this.transfer.start(this, "SourceBatches"));
+    this.#startReading(input);
+    grantEnds(this.transfer.handler.role, props);
+    this.connections = connectToBrokers(this.transfer.handler, props);
+    const alarms = new BacklogAlarms(props.alarmAfterSeconds);
+    alarms.watch(this.transfer.undelivered, this.deadLetters);
+    alarms.watchPoller(this.transfer);
+    this.alarms = alarms.all;
+  }
+
+  #startReading(input: IQueue | AmqpEnd): void {
+    const { transfer } = this;
+    if (isAmqpEnd(input)) {
+      if (transfer.readsSource) transfer.startPolling(this, "Polls");
+      return;
+    }
+    const consumeGrant = input.grantConsumeMessages(transfer.handler.role);
+    if (transfer.readsSource) consumeGrant.applyBefore(transfer.start(this, "SourceBatches"));
   }
 
   /**
@@ -109,7 +127,7 @@ export class JmsBridge extends Construct {
   }
 }
 
-function getBehaviour(props: JmsBridgeProps) {
+function getBehaviour(props: AmqpBridgeProps) {
   const { source, selector, unmatched, durable, removed, targetRole, externalId } = props;
   return {
     ...resolveRetries(props),
@@ -120,30 +138,59 @@ function getBehaviour(props: JmsBridgeProps) {
     durable,
     removed,
     detached: removed === true && !isTopic(source),
-    fifoSource: source.fifo,
+    ...(isAmqpEnd(source) ? { polling: getPolling(props) } : { fifoSource: source.fifo }),
     targetRole: targetRole && { roleArn: targetRole.roleArn, externalId },
   } satisfies Partial<BridgeTransferProps>;
 }
 
 /** Lets the function assume the target's role, or else check that the target is available. */
-function getTargetPermission({ target, targetRole }: JmsBridgeProps): Permission {
-  if (targetRole) return { actions: ["sts:AssumeRole"], resources: [targetRole.roleArn] };
-  return {
-    actions: [isTopic(target) ? "sns:GetTopicAttributes" : "sqs:GetQueueAttributes"],
-    resources: [getEndArn(target)],
-  };
+function listTargetPermissions({ target, targetRole }: AmqpBridgeProps): Permission[] {
+  if (isAmqpEnd(target)) return [];
+  if (targetRole) return [{ actions: ["sts:AssumeRole"], resources: [targetRole.roleArn] }];
+  const action = isTopic(target) ? "sns:GetTopicAttributes" : "sqs:GetQueueAttributes";
+  return [{ actions: [action], resources: [getEndArn(target)] }];
 }
 
-function grantEnds(role: IGrantable, props: JmsBridgeProps): void {
+function grantEnds(role: IGrantable, props: AmqpBridgeProps): void {
   const { target, unmatched, sourceKey, targetKey, targetRole } = props;
   sourceKey?.grantDecrypt(role);
   if (typeof unmatched === "object") unmatched.grantSendMessages(role);
-  if (targetRole) return;
+  if (targetRole || isAmqpEnd(target)) return;
   targetKey?.grant(role, ...sendKeyActions);
   if (isTopic(target)) target.grantPublish(role);
   else target.grantSendMessages(role);
 }
 
-function toDestinationName(end: IQueue | ITopic): string {
+function getPolling(props: AmqpBridgeProps): PollingConfig {
+  const { pollSeconds, clientID, subscriptionName, batchWindow = 0 } = props;
+  return {
+    pollSeconds,
+    clientID,
+    subscriptionName,
+    maxBatchTime: Math.max(1, 1_000 * batchWindow),
+  };
+}
+
+/** @param input What the function reads: the source itself, or a topic's subscription queue. */
+function describeSource(
+  source: AmqpBridgeProps["source"],
+  input: IQueue | AmqpEnd,
+): BridgeTransferProps["source"] {
+  const destination = toDestinationName(source);
+  if (isAmqpEnd(input)) return { amqp: toAmqpConfig(input), destination };
+  return {
+    queueArn: input.queueArn,
+    destination,
+    ...(isTopic(source) && { topicArn: source.topicArn }),
+  };
+}
+
+function describeTarget(target: AmqpBridgeProps["target"]): BridgeTransferProps["target"] {
+  const location = isAmqpEnd(target) ? { amqp: toAmqpConfig(target) } : { arn: getEndArn(target) };
+  return { ...location, destination: toDestinationName(target), ingress: false };
+}
+
+function toDestinationName(end: IQueue | ITopic | AmqpEnd): string {
+  if (isAmqpEnd(end)) return end.amqp.destination;
   return isTopic(end) ? `topic://${end.topicName}` : `queue://${end.queueName}`;
 }

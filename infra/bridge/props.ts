@@ -71,4 +71,9 @@ export interface JmsBridgeProps
   readonly targetRole?: IRole;
   /** The external id that `targetRole` requires. */
   readonly externalId?: string;
+  /**
+   * Creates `alarms` for parked messages, dead letters and an unreadable AMQP source.
+   * @default - no alarms
+   */
+  readonly alarmAfterSeconds?: number;
 }

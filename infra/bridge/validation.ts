@@ -3,18 +3,20 @@ import type { ITopic } from "aws-cdk-lib/aws-sns";
 import { CfnQueue, type IQueue } from "aws-cdk-lib/aws-sqs";
 import type { Construct } from "constructs";
 import * as z from "zod";
+import { getAmqpAddress, isValidUrl } from "../../core/config/amqp/url.ts";
 import { externalIdSchema, jmsBridgeSchema } from "../../core/config/schema/jms-bridge.ts";
 import { integerSchema } from "../../core/config/schema/values.ts";
 import { findOptionConflicts } from "../../core/config/validation/bridges.ts";
 import { getMaxBatchingSeconds } from "../constructs/queue.ts";
-import type { JmsBridgeProps } from "./props.ts";
+import { type AmqpBridgeProps, isAmqpEnd } from "./amqp/props.ts";
+import { amqpPropSchemas, validateAmqpProps } from "./amqp/validation.ts";
 
 /**
  * Returns the errors in a `JmsBridge`'s props. Applies the network file's rules, and catches
  * settings that would otherwise fail only during deployment or at run time.
  */
-export function validateBridgeProps(scope: Construct, props: JmsBridgeProps): readonly string[] {
-  const valueErrors = validateValues(props);
+export function validateBridgeProps(scope: Construct, props: AmqpBridgeProps): readonly string[] {
+  const valueErrors = [...validateValues(props), ...validateAmqpProps(props)];
   return valueErrors.length > 0
     ? valueErrors
     : [
@@ -30,7 +32,7 @@ const timeoutRule =
   "target, and a longer one needs a retry delay above the SQS maximum";
 
 const queueOrTopic = z.custom(
-  (end) => hasKey(end, "queueArn") || hasKey(end, "topicArn"),
+  (end) => hasKey(end, "queueArn") || hasKey(end, "topicArn") || isAmqpEnd(end),
   "must be a CDK queue or topic, such as Queue.fromQueueArn(…)",
 );
 
@@ -77,22 +79,25 @@ const propsSchema = jmsBridgeSchema
       )
       .optional(),
     externalId: externalIdSchema.or(z.string().refine(Token.isUnresolved)).optional(),
+    alarmAfterSeconds: integerSchema("must be whole seconds from 1", 1).optional(),
+    ...amqpPropSchemas,
   });
 
-function validateValues(props: JmsBridgeProps): readonly string[] {
+function validateValues(props: AmqpBridgeProps): readonly string[] {
   return (propsSchema.safeParse(props).error?.issues ?? []).map((issue) => {
     if (issue.code === "unrecognized_keys")
       return (
         `${issue.keys.join(", ")}: no such key; the construct has ` +
         `${Object.keys(propsSchema.shape).join(", ")}`
       );
-    const key = issue.path[0] as keyof JmsBridgeProps;
+    const key = issue.path[0] as keyof AmqpBridgeProps;
     return `${key}${describeValue(props[key])}: ${issue.message}`;
   });
 }
 
-function validateOptions(props: JmsBridgeProps): readonly string[] {
-  const conflicts = findOptionConflicts(props, isTopic(props.source) ? "topic" : "plain-queue");
+function validateOptions(props: AmqpBridgeProps): readonly string[] {
+  const queueKind = isAmqpEnd(props.source) ? "broker-queue" : "plain-queue";
+  const conflicts = findOptionConflicts(props, isTopic(props.source) ? "topic" : queueKind);
   if (props.externalId !== undefined && !props.targetRole)
     conflicts.push(["externalId", "needs `targetRole` as well"]);
   return conflicts.map(([key, must]) => `${key} ${must}`);
@@ -105,14 +110,14 @@ function describeValue(value: unknown): string {
 
 function validateEnds(
   scope: Construct,
-  { source, target, unmatched }: JmsBridgeProps,
+  { source, target, unmatched }: AmqpBridgeProps,
 ): readonly string[] {
   const errors: string[] = [];
-  if (typeof unmatched === "object" && unmatched.queueArn === getEndArn(source))
+  if (typeof unmatched === "object" && unmatched.queueArn === getEndId(source))
     errors.push("its unmatched queue is its source: messages would loop forever");
-  if (getEndArn(source) === getEndArn(target))
+  if (getEndId(source) === getEndId(target))
     errors.push("its target is its source: messages would loop forever");
-  if (areDifferentRegions(Stack.of(scope).region, source.env.region))
+  if (!isAmqpEnd(source) && areDifferentRegions(Stack.of(scope).region, source.env.region))
     errors.push(`its source is in ${source.env.region}: create the bridge in that region`);
   return errors;
 }
@@ -125,7 +130,8 @@ function validateVisibility({
   source,
   timeoutSeconds = 30,
   batchWindow = 0,
-}: JmsBridgeProps): readonly string[] {
+}: AmqpBridgeProps): readonly string[] {
+  if (isAmqpEnd(source)) return [];
   const visibilitySeconds = readVisibilitySeconds(source);
   const batchingSeconds = getMaxBatchingSeconds(source.fifo ? 0 : batchWindow);
   const requiredSeconds = batchingSeconds + timeoutSeconds;
@@ -141,8 +147,8 @@ function validateBatchSize({
   source,
   maxBatchSize = 10,
   batchWindow = 0,
-}: JmsBridgeProps): readonly string[] {
-  return maxBatchSize > 10 && batchWindow < 1 && !source.fifo
+}: AmqpBridgeProps): readonly string[] {
+  return maxBatchSize > 10 && batchWindow < 1 && !isAmqpEnd(source) && !source.fifo
     ? [`maxBatchSize ${maxBatchSize}: a batch of more than 10 needs a batchWindow of 1 s or more`]
     : [];
 }
@@ -161,10 +167,17 @@ function readVisibilitySeconds(source: IQueue | ITopic): number | undefined {
   return Token.isUnresolved(visibilityTimeout) ? undefined : visibilityTimeout;
 }
 
-export function isTopic(end: IQueue | ITopic): end is ITopic {
+export function isTopic(end: AmqpBridgeProps["source"]): end is ITopic {
   return "topicArn" in end;
 }
 
 export function getEndArn(end: IQueue | ITopic): string {
   return isTopic(end) ? end.topicArn : end.queueArn;
+}
+
+function getEndId(end: AmqpBridgeProps["source"]): string {
+  if (!isAmqpEnd(end)) return getEndArn(end);
+  const { url, destination } = end.amqp;
+  // A URL that is known only after deployment cannot be normalised.
+  return [url].flat().every(isValidUrl) ? getAmqpAddress(end.amqp) : `${url}/${destination}`;
 }

@@ -6,6 +6,8 @@ import { Construct } from "constructs";
 
 export interface TickProps {
   readonly control: IFunction;
+  /** Another function's event. @default - the control function's maintenance event */
+  readonly input?: object;
 }
 
 /**
@@ -15,7 +17,7 @@ export interface TickProps {
 export class Tick extends Construct {
   readonly schedule: CfnSchedule;
 
-  constructor(scope: Construct, id: string, { control }: TickProps) {
+  constructor(scope: Construct, id: string, { control, input = { tick: true } }: TickProps) {
     super(scope, id);
     const scheduler = new ServicePrincipal("scheduler.amazonaws.com", {
       conditions: { StringEquals: { "aws:SourceAccount": Stack.of(this).account } },
@@ -30,7 +32,7 @@ export class Tick extends Construct {
       target: {
         arn: control.functionArn,
         roleArn: role.roleArn,
-        input: JSON.stringify({ tick: true }),
+        input: JSON.stringify(input),
         retryPolicy: { maximumRetryAttempts: 0 },
       },
     });

@@ -1,6 +1,13 @@
 import { Duration, Stack } from "aws-cdk-lib";
-import { Alarm, ComparisonOperator, Stats, TreatMissingData } from "aws-cdk-lib/aws-cloudwatch";
+import {
+  Alarm,
+  ComparisonOperator,
+  type Metric,
+  Stats,
+  TreatMissingData,
+} from "aws-cdk-lib/aws-cloudwatch";
 import type { IQueue } from "aws-cdk-lib/aws-sqs";
+import type { Construct } from "constructs";
 
 /** Creates an alarm on the age of each watched queue's oldest message, if a threshold is given. */
 export class BacklogAlarms {
@@ -19,6 +26,22 @@ export class BacklogAlarms {
     const seconds = this.#afterSeconds;
     if (seconds === undefined) return;
     for (const queue of queues) if (queue) this.all.push(createAgeAlarm(queue, seconds));
+  }
+
+  /** Watches a bridge's AMQP source, whose backlog CloudWatch cannot see. */
+  watchPoller(bridge: Construct & { readonly downMetric: Metric | undefined }): void {
+    if (this.#afterSeconds === undefined || !bridge.downMetric) return;
+    // Polls do not align with CloudWatch's minutes, and an alarm can look back one day at most.
+    const minutes = Math.min(Math.max(Math.ceil(this.#afterSeconds / 60), 3), 1_440);
+    const alarm = new Alarm(bridge, "Down", {
+      metric: bridge.downMetric,
+      threshold: 1,
+      evaluationPeriods: minutes,
+      // A function that crashes or is not invoked publishes nothing.
+      treatMissingData: TreatMissingData.BREACHING,
+      alarmDescription: `${bridge.node.path} has been unable to move messages for ${minutes} minutes.`,
+    });
+    this.all.push(alarm);
   }
 }
 

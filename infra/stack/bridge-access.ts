@@ -30,6 +30,7 @@ export function allowCrossAccountBridges(targets: BridgeTargets, topology: Topol
     (bridge) => resolveBridgeTarget(topology, bridge).arn,
   );
   for (const [arn, bridges] of bridgesByTargetArn) {
+    if (arn === undefined) continue;
     const roleArns = bridges.map(({ owner, name }) =>
       getAddresses(owner).roleArn(getBridgeRoleName(config.network, owner, name)),
     );

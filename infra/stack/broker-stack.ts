@@ -171,6 +171,7 @@ export class BrokerStack extends Stack {
     for (const { queue, fifoQueue } of [...this.incomingLinks, ...this.outgoingLinks])
       this.#backlogAlarms.watch(queue, fifoQueue);
     for (const { transfer } of this.bridges) this.#backlogAlarms.watch(transfer.undelivered);
+    for (const { transfer } of this.bridges) this.#backlogAlarms.watchPoller(transfer);
     addLifecycleResources(this, {
       local: topology.local,
       destinations: this.#destinations,

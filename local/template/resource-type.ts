@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import * as z from "zod";
+import type { AmqpHost } from "../../functions/bridge/amqp-ends.ts";
 import type { Clients } from "../endpoints.ts";
 import type { DeclaredSource } from "../lambda/event-source.ts";
 import type { Environment, Functions, Handler } from "../lambda/functions.ts";
@@ -7,7 +8,7 @@ import type { Schedule } from "../lambda/schedule.ts";
 
 /** A function's entry module, which creates a handler from environment variables. */
 export interface HandlerModule {
-  create(environment: Environment): Handler | Promise<Handler>;
+  create(environment: Environment, amqpHost?: AmqpHost): Handler | Promise<Handler>;
 }
 
 /**

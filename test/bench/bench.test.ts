@@ -61,7 +61,7 @@ describe("npm run bench -- --json", () => {
           cpuRatio: figure,
         },
       })),
-      bundles: ["control", "deployment", "dispatch", "transfer"].map((handler) => ({
+      bundles: ["amqp", "control", "deployment", "dispatch", "transfer"].map((handler) => ({
         handler,
         bytes: figure,
         loadMs: figure,

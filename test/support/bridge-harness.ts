@@ -311,7 +311,7 @@ export function createBridgeHarness({
   };
 }
 
-function createMemoryStore(): BridgeStore {
+export function createMemoryStore(): BridgeStore {
   let record = initialRecord;
   const totals = { ...zeroCounters };
   return {

@@ -17,6 +17,8 @@ export interface BridgeRecord {
    * availability check and still reject sends, and such an outage must reach `maxRetries` too.
    */
   readonly carriedRetries?: number | undefined;
+  /** With an AMQP source: the earliest time of the next retry, in epoch milliseconds. */
+  readonly retryAt?: number;
 }
 
 export const initialRecord: BridgeRecord = { state: runningState, stops: [] };

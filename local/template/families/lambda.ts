@@ -43,6 +43,7 @@ export const lambda: Family = {
       "Runtime",
       "Tags",
       "TracingConfig",
+      "VpcConfig",
     ],
     create(resource, context) {
       const { properties } = resource;

@@ -1,0 +1,46 @@
+import type { Context } from "aws-lambda";
+import type { Environment } from "../aws/shared/setup.ts";
+import type { TargetProvider } from "../core/jms-bridge/runner/provider.ts";
+import { type AmqpHost, createAmqpEnds, lambdaHost } from "./bridge/amqp-ends.ts";
+import { createPollerHandler } from "./bridge/poller.ts";
+import { ProviderSender } from "./bridge/provider-sender.ts";
+import { createBridgeSinks, createTransferPorts } from "./bridge/wiring.ts";
+import { type BridgeEnvironment, readBridgeEnvironment } from "./environment/bridge.ts";
+import { createLazy } from "./shared/lazy.ts";
+import { createTransferObserver } from "./telemetry/bridge.ts";
+import { createTransferHandler } from "./transfer.ts";
+
+type Handler = (event: never, context: Context) => Promise<unknown>;
+
+/**
+ * Creates the handler of a JMS bridge with an AMQP source, target or both. It is separate from the
+ * transfer function, so that other bridges do not load the AMQP library.
+ */
+export async function create(env: Environment, host: AmqpHost = lambdaHost): Promise<Handler> {
+  const environment = readBridgeEnvironment(env);
+  const { source, target } = createAmqpEnds(environment, host);
+  if (source) return createPollerHandler(environment, { source, target }, host.shutdown);
+  if (target) return createSendingHandler(environment, target);
+  throw new Error("SPANMQ_BRIDGE has no AMQP end; deploy the stack again");
+}
+
+/** Lambda reads the SQS source, as for any other bridge. Only the sends to the target differ. */
+async function createSendingHandler(
+  environment: BridgeEnvironment,
+  target: TargetProvider,
+): Promise<Handler> {
+  const sinks = createBridgeSinks(environment);
+  const sender: ProviderSender = new ProviderSender(target, environment.bridge, () =>
+    ports.loadSourceContext(),
+  );
+  const ports = await createTransferPorts(environment, sinks, sender);
+  const transfer = createTransferHandler(ports, createTransferObserver(sinks), Date.now);
+  return (event, context) =>
+    sender.runInvocation(context.getRemainingTimeInMillis(), () => transfer(event, context));
+}
+
+const getHandler = createLazy(() => create(process.env));
+
+export async function handler(event: never, context: Context) {
+  return (await getHandler())(event, context);
+}

@@ -1,0 +1,134 @@
+import type { Context } from "aws-lambda";
+import { createPollLease } from "../../aws/bridge/lease.ts";
+import { createDynamoAudit } from "../../aws/dynamodb/audit.ts";
+import { createDynamoClients } from "../../aws/shared/clients.ts";
+import { nodeHost } from "../../bridge/create.ts";
+import {
+  type BridgeStatus,
+  type ManagementRequest,
+  manageBridge,
+} from "../../core/jms-bridge/management/commands.ts";
+import {
+  type PollerPorts,
+  pollSource,
+  waitForPollEnd,
+} from "../../core/jms-bridge/management/poller.ts";
+import type { SourceProvider, TargetProvider } from "../../core/jms-bridge/runner/provider.ts";
+import {
+  type BridgeSettings,
+  bridgeSettingsSchema,
+} from "../../core/jms-bridge/runner/settings.ts";
+import type { BridgeEnvironment } from "../environment/bridge.ts";
+import { parseOrThrow } from "../environment/parse.ts";
+import { createTransferObserver } from "../telemetry/bridge.ts";
+import { createPollObserver } from "../telemetry/poller.ts";
+import { managementSchema, observeFailures } from "../transfer.ts";
+import { createAwsTarget, createDeadLetterTarget } from "./aws-targets.ts";
+import { type CommonPorts, createBridgeSinks, createCommonPorts } from "./wiring.ts";
+
+interface AmqpEnds {
+  readonly source: SourceProvider;
+  /** Undefined if the target is on AWS. */
+  readonly target: TargetProvider | undefined;
+}
+
+/**
+ * Creates the handler of a bridge with an AMQP source. A schedule invokes it every minute to poll,
+ * and so does the retry queue after a start or resume. Any other event is from the admin API.
+ */
+export async function createPollerHandler(
+  environment: BridgeEnvironment,
+  { source, target }: AmqpEnds,
+  shutdown: AbortSignal | undefined,
+): Promise<(event: object, context: Context) => Promise<BridgeStatus | undefined>> {
+  const { setup, bridge, auditTable: table, polling } = environment;
+  const sinks = createBridgeSinks(environment);
+  const observer = createTransferObserver(sinks);
+  const { onEvent, onCounts, onPolled } = createPollObserver(sinks, bridge.name);
+  const common = await createCommonPorts(environment, sinks);
+  const dynamo = createDynamoClients(setup)(setup.region);
+  const periodMs = 1_000 * (polling?.pollSeconds ?? 60);
+  const ports: PollerPorts = {
+    host: nodeHost,
+    ends: {
+      source,
+      target: target ?? createAwsTarget(environment, common),
+      deadLetters: createDeadLetterTarget(environment, common),
+      store: createDynamoAudit({ dynamo, table }),
+    },
+    settings: toRunnerSettings(environment, source, periodMs),
+    store: observeFailures(common, observer),
+    lease: createPollLease(dynamo, table, bridge.name),
+    onEvent,
+    onCounts,
+  };
+
+  return async (event, context) => {
+    if (!("poll" in event || "Records" in event)) {
+      const request = parseOrThrow(managementSchema, event, "invalid request for a JMS bridge");
+      const status = await managePoller(common, ports, request);
+      if (request.command !== "status") observer.commanded(request.command, status);
+      return status;
+    }
+    if (bridge.removed) return undefined;
+    await pollSource(ports, {
+      endsAt: Date.now() + periodMs,
+      killedAt: Date.now() + context.getRemainingTimeInMillis(),
+      isCancelled: () => shutdown?.aborted ?? false,
+    });
+    onPolled((await ports.store.read()).state);
+    return undefined;
+  };
+}
+
+function managePoller(
+  common: CommonPorts,
+  poller: PollerPorts,
+  request: ManagementRequest,
+): Promise<BridgeStatus> {
+  const ports: CommonPorts = {
+    ...common,
+    store: { ...common.store, waitForReaders: () => waitForPollEnd(poller) },
+    // AMQP has no standard way to count the messages of a queue.
+    queueInfo: {
+      ...common.queueInfo,
+      countWaiting: async () => (common.bridge.removed ? 0 : null),
+    },
+    orders: {
+      // The schedule already does the job of the delayed request.
+      async send(retryRequest, delaySeconds) {
+        if (delaySeconds === 0) await common.orders.send(retryRequest, 0);
+      },
+    },
+  };
+  return manageBridge(ports, request, Date.now);
+}
+
+function toRunnerSettings(
+  { bridge, polling, functionName }: BridgeEnvironment,
+  source: SourceProvider,
+  periodMs: number,
+): BridgeSettings {
+  const {
+    maxBatchSize,
+    maxBatchTime = -1,
+    clientID = functionName,
+    subscriptionName = bridge.name,
+  } = polling ?? {};
+  // An incomplete batch returns to the source when the period ends, so it must be sent well before.
+  const batchLimitMs = periodMs / 5;
+  return bridgeSettingsSchema.parse({
+    name: bridge.name,
+    qualityOfServiceMode: bridge.qualityOfServiceMode,
+    addMessageIDInHeader: bridge.addMessageIDInHeader,
+    failureRetryInterval: bridge.failureRetryInterval,
+    maxRetries: bridge.maxRetries,
+    selector: bridge.selector,
+    maxBatchSize,
+    maxBatchTime: maxBatchTime === -1 ? batchLimitMs : Math.min(maxBatchTime, batchLimitMs),
+    ...(source.kind === "topic" && { clientID, subscriptionName }),
+    // Few enough to finish within the time that a stop allows.
+    maxInFlight: 200,
+    connectTimeoutMs: 10_000,
+  });
+}
