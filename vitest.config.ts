@@ -35,6 +35,7 @@ const projects: Readonly<Record<string, Project>> = {
   local: {
     timeoutMs: 300_000,
     slow: [
+      "amqp-bridges",
       "existing",
       "{hostile,scenes}/*",
       "lifecycle",

@@ -54,6 +54,14 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
   for (const warning of config.warnings)
     printStatus(`warning (${warning.warning}): ${describeConfigWarning(warning)}`);
 
+  if (
+    !process.env.SPANMQ_LOCAL_AMQP &&
+    config.jmsBridges.some(({ source, target }) => source.amqp ?? target.amqp)
+  )
+    printStatus(
+      "warning: bridges connect to no AMQP broker until you set SPANMQ_LOCAL_AMQP. " +
+        "See docs/amqp-deployment.md.",
+    );
   printStatus(`Starting network ${config.network}...`);
   const { formatSummary, summarizeNetwork } = await import("../local-summary.ts");
   const network = await startLocalNetwork(file, {

@@ -113,6 +113,9 @@ function describeObject(
 function idListSchema(prefix: string, max: number) {
   const example = `${prefix}-0123456789abcdef0`;
   const rule = `must be a list of 1 to ${max} ids such as ${example}`;
-  const id = patternSchema(`must be an id such as ${example}`, new RegExp(`^${prefix}-([0-9a-f]{8}|[0-9a-f]{17})$`));
+  const id = patternSchema(
+    `must be an id such as ${example}`,
+    new RegExp(`^${prefix}-([0-9a-f]{8}|[0-9a-f]{17})$`),
+  );
   return z.array(id, rule).min(1, rule).max(max, rule);
 }

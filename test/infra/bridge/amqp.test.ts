@@ -1,7 +1,7 @@
 import { Fn, Stack } from "aws-cdk-lib";
 import { Match, Template } from "aws-cdk-lib/assertions";
-import { Vpc } from "aws-cdk-lib/aws-ec2";
-import { Secret } from "aws-cdk-lib/aws-secretsmanager";
+import { type IVpc, Vpc } from "aws-cdk-lib/aws-ec2";
+import { type ISecret, Secret } from "aws-cdk-lib/aws-secretsmanager";
 import { Topic } from "aws-cdk-lib/aws-sns";
 import { expect, test } from "vitest";
 import { type AmqpBridgeProps, buildNetwork, JmsBridge } from "../../../infra/index.ts";
@@ -20,7 +20,12 @@ test("a network's bridge gets its VPC, its secret, a schedule and an alarm", () 
     brokers: { us: { region: "us-east-1" } },
     deployment: { alarmAfterSeconds: 300, alarmTopic: "alarms" },
     jmsBridges: [
-      { ...base, source, target, vpc: { subnetIds: ["subnet-0a1b2c3d"], securityGroupIds: ["sg-0a1b2c3d"] } },
+      {
+        ...base,
+        source,
+        target,
+        vpc: { subnetIds: ["subnet-0a1b2c3d"], securityGroupIds: ["sg-0a1b2c3d"] },
+      },
       { ...base, name: "old", source: { amqp }, target, removed: true },
     ],
   });
@@ -48,10 +53,10 @@ test("a network's bridge gets its VPC, its secret, a schedule and an alarm", () 
 
 test("the construct takes a VPC, a secret and a URL that is known only after deployment", () => {
   const stack = new Stack(anApp(), "App");
-  const credentials = new Secret(stack, "Login");
+  const credentials = new Secret(stack, "Login") as ISecret;
   const end = { amqp: { ...amqp, url: Fn.importValue("url"), credentials } };
   const topic = new Topic(stack, "Topic");
-  const vpc = new Vpc(stack, "Vpc");
+  const vpc = new Vpc(stack, "Vpc", { restrictDefaultSecurityGroup: false }) as IVpc;
   const inbound = new JmsBridge(stack, "In", {
     ...base,
     source: end,
