@@ -37,8 +37,9 @@ export async function listDeadLetters(
   return letters;
 }
 
-export function createScan(broker: AdminBroker, { arn, url }: DeadLetterQueue): QueueScan {
-  return new QueueScan(getSqsClient(broker, parseQueueArn(arn)), url);
+export function createScan(broker: AdminBroker, { arn }: DeadLetterQueue): QueueScan {
+  const queue = parseQueueArn(arn);
+  return new QueueScan(getSqsClient(broker, queue), queue.url);
 }
 
 export function createDeadLetterFilter({

@@ -5,7 +5,7 @@ import { isDeadLetterDestination } from "../../core/policy/policy.ts";
 import { type KnownDestination, readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { getErrorText } from "../shared/network.ts";
-import { countMessages, getResourceName, readQueue } from "../shared/queues.ts";
+import { countMessages, getDisplayUrl, getResourceName, readQueue } from "../shared/queues.ts";
 import type { DeadLetterQueue } from "../types/status.ts";
 
 /** A queue, and the target of its SQS redrive policy. */
@@ -136,7 +136,7 @@ async function measure(
   return {
     broker: broker.config.broker,
     ...candidate,
-    url: endpoint.url,
+    url: getDisplayUrl(broker, endpoint),
     sources: sources
       .filter(({ deadLetterArn }) => deadLetterArn === candidate.arn)
       .map(({ queue }) => queue.arn),

@@ -19,7 +19,7 @@ import type {
 import type { AdminBroker } from "../shared/broker.ts";
 import { createNameMatcher } from "../shared/names.ts";
 import { type AdminNetwork, readBrokers } from "../shared/network.ts";
-import { readQueue } from "../shared/queues.ts";
+import { getDisplayUrl, readQueue } from "../shared/queues.ts";
 import type { ConsumerInfo, ConsumerQuery, DurableInfo } from "../types/destinations.ts";
 import type { Listing } from "../types/status.ts";
 
@@ -51,7 +51,11 @@ export async function listDurables(
       .filter(({ destination }) => matches(destination))
       .map(async ({ queue, ...durable }) =>
         queue
-          ? { ...durable, url: queue.url, depth: (await readQueue(broker, queue)).depth }
+          ? {
+              ...durable,
+              url: getDisplayUrl(broker, queue),
+              depth: (await readQueue(broker, queue)).depth,
+            }
           : durable,
       );
     return Promise.all(measured);

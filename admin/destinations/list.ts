@@ -5,7 +5,7 @@ import { isExisting } from "../../core/destination/existing.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { createNameMatcher } from "../shared/names.ts";
 import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
-import { getResourceName, readQueue } from "../shared/queues.ts";
+import { getDisplayUrl, getResourceName, readQueue } from "../shared/queues.ts";
 import type {
   ConsumerInfo,
   DestinationInfo,
@@ -113,5 +113,5 @@ async function describeDestination(
     ({ exists, depth }) => (exists ? { depth } : { error: "the SQS queue does not exist" }),
     (error: unknown) => ({ error: getErrorText(error) }),
   );
-  return { ...info, url: queue.url, ...reading };
+  return { ...info, url: getDisplayUrl(broker, queue), ...reading };
 }

@@ -80,6 +80,11 @@ export function getSqsClient({ sqs, setup }: AdminBroker, { region }: QueueEndpo
   return region === setup.region ? sqs : createSqsClients(setup)(region);
 }
 
+/** Some tools connect to a queue URL's host, so a local queue's URL must not name AWS. */
+export function getDisplayUrl({ setup }: AdminBroker, { url }: QueueEndpoint): string {
+  return new URL(new URL(url).pathname, setup.endpoints.sqs ?? url).href;
+}
+
 export function getResourceName(arn: string): string {
   return arn.slice(arn.lastIndexOf(":") + 1);
 }

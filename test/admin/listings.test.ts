@@ -76,3 +76,13 @@ test("quotes names in a suggested command, and uses its broker's region", () => 
     ]),
   ).toBe("spanmq consumers 'it'\\''s.>' --broker eu --network n --region eu-west-1");
 });
+
+test("lists an emulated queue with the emulator's URL", async () => {
+  const broker = createFakeBroker(
+    { network: "n", brokers: { a: { region, queues: ["x"] } } },
+    "a",
+    () => ({}),
+  );
+  const { items } = await createAdmin(toNetwork([broker])).listDestinations();
+  expect(items).toMatchObject([{ url: "http://127.0.0.1:0/000000000000/spanmq-n-a-q-x" }]);
+});
