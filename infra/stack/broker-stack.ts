@@ -89,6 +89,7 @@ export class BrokerStack extends Stack {
 
   readonly #backlogAlarms: BacklogAlarms;
   readonly #topology: Topology;
+  readonly #operatorsRoleArn: string | undefined;
   readonly #timeoutSeconds: number;
   #fifoResources: FifoResources | undefined;
   #feed: Feed | undefined;
@@ -125,6 +126,7 @@ export class BrokerStack extends Stack {
     reportStackLimits(this, config);
     this.broker = broker;
     this.#topology = topology;
+    this.#operatorsRoleArn = operatorsRoleArn;
     this.#timeoutSeconds = timeoutSeconds;
     this.#backlogAlarms = new BacklogAlarms(
       alarmAfterSeconds ?? config.deployment?.alarmAfterSeconds,
@@ -241,6 +243,7 @@ export class BrokerStack extends Stack {
   /** Creates the queue that passes topic messages to the dispatch function, unless it exists. */
   #ensureFeed(): void {
     this.#feed ??= new Feed(this.resources, "Feed", {
+      operatorsRoleArn: this.#operatorsRoleArn,
       local: this.#topology.local,
       dispatch: this.functions.dispatch,
       timeoutSeconds: this.#timeoutSeconds,
@@ -251,6 +254,7 @@ export class BrokerStack extends Stack {
   /** Returns the FIFO system queues, and creates them on first use. */
   #ensureFifoResources(): FifoResources {
     this.#fifoResources ??= new FifoResources(this.resources, "Ordered", {
+      operatorsRoleArn: this.#operatorsRoleArn,
       local: this.#topology.local,
       dispatch: this.functions.dispatch,
       timeoutSeconds: this.#timeoutSeconds,

@@ -164,6 +164,20 @@ describe("the policies of the system queues", () => {
   const queue = (name: string) => `arn:aws:sqs:eu-west-1:${euAccount}:spanmq-orders-eu-${name}`;
 
   test.for([
+    ["operators", "allowed"],
+    ["shop", "denied"],
+  ] as const)("a redrive to the feed by the role %s is %s", ([name, verdict]) => {
+    const resource = queue("sys-feed");
+    const request = {
+      caller: role(euAccount, name),
+      action: "sqs:SendMessage",
+      resource,
+      owner: euAccount,
+    };
+    expect(evaluateRequest(request, allowAll, eu.resourcePolicy(resource))).toBe(verdict);
+  });
+
+  test.for([
     {
       rule: "a peer's deployment function may send to the control queue",
       caller: role(usAccount, "spanmq-orders-us-deployment"),
