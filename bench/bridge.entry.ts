@@ -32,7 +32,8 @@ async function compareBridges(): Promise<void> {
   async function measure(contender: Run["contender"], mode: string, roundTripMs: number) {
     await fillBacklog(jms, source);
     const times = { warmUpMs: options.warmUp * 1000, durationMs: options.seconds * 1000 };
-    return measureBridge({ contender, mode, roundTripMs, queue, source, target, ...times });
+    const ends = { queue, source, target, backlog: options.backlog };
+    return measureBridge({ contender, mode, roundTripMs, ...ends, ...times });
   }
 
   try {

@@ -18,6 +18,7 @@ export interface Run {
   readonly queue: string;
   readonly source: Broker;
   readonly target: Broker;
+  readonly backlog: number;
   readonly warmUpMs: number;
   readonly durationMs: number;
 }
@@ -69,16 +70,18 @@ async function startContender(run: Run, targetPort: number, folder: string) {
   return startBridgeProcess({ name: "bench", ...shared, ...ends }, { command: builtCommand });
 }
 
+/** Ends early after a third of the backlog, so that a fast bridge does not run out of messages. */
 async function sample(run: Run, pid: number, durationMs: number): Promise<Measurement> {
   const { source, target, queue } = run;
   const startDepth = await target.depth(queue);
   const start = performance.now();
   let peakMegabytes = 0;
-  while (performance.now() - start < durationMs) {
+  let moved = 0;
+  while (performance.now() - start < durationMs && moved < run.backlog / 3) {
     await sleep(sampleIntervalMs);
     peakMegabytes = Math.max(peakMegabytes, await readResidentMegabytes(pid));
+    moved = (await target.depth(queue)) - startDepth;
   }
-  const moved = (await target.depth(queue)) - startDepth;
   const seconds = (performance.now() - start) / 1000;
   // A killed XA bridge can leave a few batches in doubt, so the queue may never be quite empty.
   if ((await source.depth(queue)) < 100) throw new Error("The backlog ran out. Raise --backlog.");

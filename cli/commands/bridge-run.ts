@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8";
 import type { Command } from "commander";
 import type { BridgeEvent, StandaloneBridge } from "../../bridge/index.ts";
 import type { LoadedBridge } from "../bridge-file.ts";
@@ -58,7 +59,18 @@ async function runBridgeFile(file: string, { check, json }: RunOptions): Promise
   );
   for (const entry of loaded) logSettings(entry, log);
   const bridges = loaded.map(({ bridge }) => bridge);
-  if (!check) await runUntilStopped(bridges, log);
+  if (check) return;
+  limitHeapGrowth();
+  await runUntilStopped(bridges, log);
+}
+
+/**
+ * A bridge holds little data but allocates quickly, so V8 would keep about 100 MB of garbage on a
+ * large machine. These flags make it collect sooner. They do not cap the heap.
+ */
+function limitHeapGrowth(): void {
+  setFlagsFromString("--semi-space-growth-factor=1");
+  setFlagsFromString("--heap-growing-percent=50");
 }
 
 async function runUntilStopped(bridges: readonly StandaloneBridge[], log: Log): Promise<void> {
