@@ -42,7 +42,7 @@ const projects: Readonly<Record<string, Project>> = {
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
   },
-  cli: { timeoutMs: 300_000, slow: ["admin", "bridge-manage", "messaging"] },
+  cli: { timeoutMs: 300_000, slow: ["admin", "bridge-manage", "doctor", "messaging"] },
   examples: { timeoutMs: 300_000, slow: ["examples"] },
   package: { timeoutMs: 600_000, slow: ["*"] },
   compat: { timeoutMs: 300_000 },

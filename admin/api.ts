@@ -8,6 +8,7 @@ import type {
   DestinationQuery,
   DurableInfo,
 } from "./types/destinations.ts";
+import type { DoctorOptions, DoctorReport } from "./types/doctor.ts";
 import type {
   AdminMessage,
   BrowseRequest,
@@ -55,6 +56,8 @@ export interface Admin {
   readonly brokers: readonly { readonly broker: string; readonly region: string }[];
 
   status(options?: StatusOptions): Promise<NetworkStatus>;
+  /** Checks the deployment and times a test message over each link. Touches no user messages. */
+  doctor(options?: DoctorOptions): Promise<DoctorReport>;
   /** Reads depths and consumers only for the requested page. */
   listDestinations(query?: DestinationQuery): Promise<DestinationPage>;
   /** Lists the remote consumers of one destination that each broker knows about. */

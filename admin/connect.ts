@@ -9,6 +9,7 @@ import { redrive } from "./dead-letters/redrive.ts";
 import { listConsumers, listDurables } from "./destinations/consumers.ts";
 import { listDemand } from "./destinations/demand.ts";
 import { listDestinations } from "./destinations/list.ts";
+import { runDoctor } from "./doctor/doctor.ts";
 import { commandLink } from "./links/command.ts";
 import { listLinks } from "./links/list.ts";
 import { browse } from "./messages/browse.ts";
@@ -40,6 +41,7 @@ export function createAdmin(network: AdminNetwork): Admin {
     network: network.name,
     brokers: network.brokers,
     status: (options) => readStatus(network, options),
+    doctor: (options) => runDoctor(network, options),
     listDestinations: (query) => listDestinations(network, query),
     listDemand: (query) => listDemand(network, query),
     listConsumers: (query) => listConsumers(network, query),

@@ -123,7 +123,7 @@ async function resolveBroker(flags: ConnectionFlags): Promise<BrokerOptions> {
 }
 
 /** Returns the network file only if it is needed and describes the requested network. */
-async function loadSelectedNetwork(
+export async function loadSelectedNetwork(
   flags: ConnectionFlags,
 ): Promise<(Network & { readonly file: string }) | undefined> {
   const { config, broker, region } = flags;

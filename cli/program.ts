@@ -4,6 +4,7 @@ import { packageFile } from "../infra/package-files.ts";
 import { addConsumerCommands } from "./admin/consumers.ts";
 import { addDestinationsCommand } from "./admin/destinations.ts";
 import { addDlqCommand } from "./admin/dlq.ts";
+import { addDoctorCommand } from "./admin/doctor.ts";
 import { addLinkCommand } from "./admin/link.ts";
 import { addMessageCommands } from "./admin/messages.ts";
 import { addStatusCommand } from "./admin/status.ts";
@@ -65,6 +66,7 @@ function createProgram(): Command {
   addSendCommand(program);
   addReceiveCommand(program);
   addStatusCommand(program);
+  addDoctorCommand(program);
   addDestinationsCommand(program);
   addConsumerCommands(program);
   addMessageCommands(program);

@@ -72,7 +72,7 @@ function checkLink(
 ): Finding {
   const start = ["link", "start", link];
   const list = ["link", "list"];
-  const checkPeer = ["status", "--broker", to];
+  const checkPeer = ["doctor"];
   if (stoppedBy === "removal") return toWarning(`Link ${link} is being removed.`, list);
   if (stoppedBy === "autoStart")
     return toWarning(`Link ${link} is stopped, because its autoStart is false.`, start);
@@ -95,7 +95,7 @@ function checkLink(
     case "configuration differs":
       return toError(
         `The ends of link ${link} differ. Deploy ${from} and ${to} from the same file.`,
-        list,
+        checkPeer,
       );
     case "starting":
       return toWarning(`Link ${link} is still starting.`, list);

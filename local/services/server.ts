@@ -66,6 +66,8 @@ async function routeRequest(
       request.headers["x-amz-invocation-type"] === "Event",
       payload,
     );
+  // GetAccountSettings. Local functions have no quotas.
+  if (request.url?.startsWith("/2016-08-19/account-settings")) return { status: 200, body: {} };
   const mappings = /^\/2015-03-31\/event-source-mappings\/?([^/?]*)/.exec(request.url ?? "");
   if (mappings)
     return {

@@ -1,0 +1,37 @@
+import { GetAccountSettingsCommand, type LambdaClient } from "@aws-sdk/client-lambda";
+import { listStackQueues } from "../../core/broker/lifecycle/stack-queues.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import type { DoctorFinding } from "../types/doctor.ts";
+
+/** Lambda keeps this many unreserved, so only an account with a reduced quota has fewer. */
+const normalMinimum = 100;
+/** Scheduled maintenance and a backlog scan run outside `maxConcurrency`. */
+const headroom = 2;
+
+/** Compares the region's unreserved Lambda concurrency with what the broker can use. */
+export async function checkConcurrency(
+  { config, addresses }: AdminBroker,
+  lambda: LambdaClient,
+): Promise<DoctorFinding> {
+  const { AccountLimit } = await lambda.send(new GetAccountSettingsCommand({}));
+  const available = AccountLimit?.UnreservedConcurrentExecutions;
+  if (available === undefined) return { result: "ok", message: "Lambda reports no quota." };
+  const quota = `Lambda allows ${available} unreserved concurrent invocations`;
+  const perQueue = config.deployment?.maxConcurrency;
+  if (perQueue === undefined && available < normalMinimum)
+    return {
+      result: "warning",
+      message:
+        `${quota}, so a burst can starve the control function. ` +
+        "Ask AWS for a higher quota, or set deployment.maxConcurrency.",
+    };
+  const polled = [addresses.own.controlQueue, ...listStackQueues(config, addresses.own).fed];
+  const needed = polled.length * (perQueue ?? 0) + headroom;
+  if (needed <= available) return { result: "ok", message: `${quota}.` };
+  return {
+    result: "warning",
+    message:
+      `${quota}, but the broker can use about ${needed}. ` +
+      "Ask AWS for a higher quota, or lower deployment.maxConcurrency.",
+  };
+}

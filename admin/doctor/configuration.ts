@@ -1,0 +1,89 @@
+import { isDeepStrictEqual } from "node:util";
+import { type BrokerConfig, serializeSharedConfig } from "../../core/config/broker-config.ts";
+import { getBrokerConfig, type Network } from "../../core/config/network.ts";
+import { getOwnExisting } from "../../core/destination/existing.ts";
+import type { DoctorFinding } from "../types/doctor.ts";
+
+/** The network file that the brokers should have been deployed from. */
+export interface ExpectedConfig {
+  readonly network: Network;
+  /** Settings that the runtime overrides. */
+  readonly ignoredKeys?: readonly (keyof BrokerConfig)[];
+}
+
+/** Lists to which a CDK app can add entries that the file does not have. */
+const extensibleKeys = new Set(["queues", "topics", "consumers", "existing"]);
+
+/** Compares the part of the configuration that all brokers must agree on. */
+export function compareWithPeers(
+  config: BrokerConfig,
+  peers: readonly BrokerConfig[],
+): DoctorFinding {
+  const differing = peers.filter(
+    (peer) => serializeSharedConfig(peer) !== serializeSharedConfig(config),
+  );
+  const names = (differing.length > 0 ? differing : peers).map(({ broker }) => broker).join(", ");
+  if (differing.length === 0) return { result: "ok", message: `Agrees with ${names}.` };
+  const parts = new Set(differing.flatMap((peer) => listSharedDifferences(config, peer)));
+  return {
+    result: "error",
+    message:
+      `Differs from ${names} in: ${[...parts].join(", ")}. ` +
+      "Deploy all brokers from the same file.",
+  };
+}
+
+/** A difference is only a warning, because the file may hold the next deployment's changes. */
+export function compareWithFile(
+  config: BrokerConfig,
+  { network, ignoredKeys = [] }: ExpectedConfig,
+): DoctorFinding {
+  if (config.headerEncoding === undefined)
+    return { result: "warning", message: "Deployed by version 0.1. Deploy it again to upgrade." };
+  const deployed = removeAccounts(config);
+  const wanted = removeAccounts(getBrokerConfig(network, config.broker));
+  const [actual, expected] = [getOwnSettings(deployed), getOwnSettings(wanted)];
+  const keys = new Set(Object.keys({ ...actual, ...expected }));
+  for (const key of ignoredKeys) keys.delete(key);
+  const parts = [
+    ...listSharedDifferences(deployed, wanted),
+    ...[...keys].filter((key) => !isSettingDeployed(key, expected[key], actual[key])),
+  ];
+  if (parts.length === 0) return { result: "ok", message: "Has the network file's settings." };
+  return {
+    result: "warning",
+    message: `Differs from the network file in: ${parts.join(", ")}. Deploy the file to apply it.`,
+  };
+}
+
+function listSharedDifferences(first: BrokerConfig, second: BrokerConfig): string[] {
+  const [a, b] = [serializeParts(first), serializeParts(second)];
+  return [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name));
+}
+
+function serializeParts({ brokers, connectors }: BrokerConfig): Map<string, string> {
+  const parts = new Map<string, string>();
+  for (const broker of brokers)
+    parts.set(`broker ${broker.id}`, serializeSharedConfig({ brokers: [broker], connectors: [] }));
+  for (const each of connectors)
+    parts.set(`link ${each.link}`, serializeSharedConfig({ brokers: [], connectors: [each] }));
+  return parts;
+}
+
+function getOwnSettings(config: BrokerConfig): Readonly<Record<string, unknown>> {
+  const { brokers: _brokers, connectors: _connectors, ...settings } = config;
+  return { ...settings, existing: getOwnExisting(config).existing ?? [] };
+}
+
+function isSettingDeployed(key: string, expected: unknown, actual: unknown): boolean {
+  if (extensibleKeys.has(key) && Array.isArray(expected) && Array.isArray(actual))
+    return expected.every((entry) => actual.some((other) => isDeepStrictEqual(entry, other)));
+  return isDeepStrictEqual(expected, actual);
+}
+
+/** A file need not name accounts, and a local network replaces them, in ARNs too. */
+function removeAccounts(config: BrokerConfig): BrokerConfig {
+  return JSON.parse(
+    JSON.stringify(config).replace(/(?<="account":")\d{12}|(?<=:)\d{12}(?=:)/g, ""),
+  );
+}

@@ -1,0 +1,86 @@
+import { createLambdaClients } from "../../aws/shared/clients.ts";
+import { checkInteger } from "../../client/shared/validation.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
+import { getOwnExisting } from "../../core/destination/existing.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
+import type { DoctorCheck, DoctorFinding, DoctorOptions, DoctorReport } from "../types/doctor.ts";
+import { checkConcurrency } from "./concurrency.ts";
+import { compareWithFile, compareWithPeers, type ExpectedConfig } from "./configuration.ts";
+import { checkBrokerAccess, checkExistingResource } from "./existing.ts";
+import { testLink } from "./link.ts";
+
+interface Examination {
+  /** The configurations of all brokers that are being checked. */
+  readonly deployed: readonly BrokerConfig[];
+  readonly expected: ExpectedConfig | undefined;
+  readonly timeoutMs: number;
+}
+
+/** Checks a deployment. Its only write is one probe request per link, on the control queue. */
+export async function runDoctor(
+  network: AdminNetwork,
+  options: DoctorOptions = {},
+  expected?: ExpectedConfig,
+): Promise<DoctorReport> {
+  const { timeoutMs = 30_000 } = options;
+  checkInteger("timeoutMs", timeoutMs, 1);
+  const { items, unreachable } = await readBrokers(network, options, async (broker) => [broker]);
+  const examination = { deployed: items.map(({ config }) => config), expected, timeoutMs };
+  const checks = (await Promise.all(items.map((each) => checkBroker(each, examination)))).flat();
+  for (const { broker, region, error } of unreachable)
+    checks.push({
+      kind: "broker",
+      broker,
+      subject: region,
+      result: "error",
+      message: `Unreachable: ${error}`,
+    });
+  return {
+    network: network.name,
+    checkedAt: Date.now(),
+    healthy: checks.every(({ result }) => result !== "error"),
+    checks,
+  };
+}
+
+function checkBroker(
+  broker: AdminBroker,
+  { deployed, expected, timeoutMs }: Examination,
+): Promise<DoctorCheck[]> {
+  const { config, record, setup } = broker;
+  const checks: Promise<DoctorCheck>[] = [];
+  function add(
+    kind: DoctorCheck["kind"],
+    subject: string,
+    finding: DoctorFinding | Promise<DoctorFinding>,
+  ): void {
+    const settled = Promise.resolve(finding).catch(
+      (error): DoctorFinding => ({
+        // A network must not pass while a link is untested.
+        result: kind === "link" ? "error" : "unknown",
+        message: `Could not be checked: ${getErrorText(error)}`,
+      }),
+    );
+    checks.push(settled.then((outcome) => ({ kind, broker: config.broker, subject, ...outcome })));
+  }
+
+  if (record.closing !== undefined) {
+    const message = "The broker is being destroyed. If that was interrupted, destroy it again.";
+    add("broker", setup.region, { result: "error", message });
+    return Promise.all(checks);
+  }
+  const peers = deployed.filter((other) => other !== config);
+  if (peers.length > 0) add("configuration", "peers", compareWithPeers(config, peers));
+  if (expected) add("configuration", "file", compareWithFile(config, expected));
+  for (const resource of getOwnExisting(config).existing ?? []) {
+    add("existing", resource.destination, checkExistingResource(broker, resource));
+    add("existing", resource.destination, checkBrokerAccess(broker, resource));
+  }
+  const lambda = createLambdaClients(setup)(setup.region);
+  add("concurrency", setup.region, checkConcurrency(broker, lambda));
+  for (const connector of listOutgoingConnectors(config))
+    add("link", connector.link, testLink(broker, connector, timeoutMs));
+  return Promise.all(checks);
+}

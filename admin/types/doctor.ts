@@ -1,0 +1,29 @@
+import type { BrokerFilter } from "./status.ts";
+
+export interface DoctorOptions extends BrokerFilter {
+  /** How long to wait for the reply to each link's test message. @default 30000 */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface DoctorFinding {
+  /** `unknown` means that the check could not be made, for example without a permission. */
+  readonly result: "ok" | "warning" | "error" | "unknown";
+  readonly message: string;
+  /** For a link that answered: the test message's round trip, by the sending broker's clock. */
+  readonly latencyMs?: number;
+}
+
+export interface DoctorCheck extends DoctorFinding {
+  readonly kind: "broker" | "configuration" | "existing" | "concurrency" | "link";
+  readonly broker: string;
+  /** The region, destination, link or source of configuration that was checked. */
+  readonly subject: string;
+}
+
+export interface DoctorReport {
+  readonly network: string;
+  readonly checkedAt: number;
+  /** No check has the result `error`. */
+  readonly healthy: boolean;
+  readonly checks: readonly DoctorCheck[];
+}

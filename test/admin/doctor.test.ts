@@ -1,0 +1,117 @@
+import { describe, expect, test } from "vitest";
+import { checkConcurrency } from "../../admin/doctor/concurrency.ts";
+import { compareWithPeers } from "../../admin/doctor/configuration.ts";
+import { checkBrokerAccess, checkExistingResource } from "../../admin/doctor/existing.ts";
+import { testLink } from "../../admin/doctor/link.ts";
+import { isAdmittedByPolicy } from "../../admin/doctor/resource-policy.ts";
+import { createLambdaClients } from "../../aws/shared/clients.ts";
+import { drainRows, linkRows } from "../../core/broker/state/rows.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import type { ExistingResource } from "../../core/destination/existing.ts";
+import { createLinkRecord, type LinkRecord } from "../../core/link/link.ts";
+import { aBrokerConfig } from "../support/broker-config.ts";
+import { stubClient } from "../support/stub.ts";
+import { createFakeBroker, region } from "./fake-broker.ts";
+
+const input: NetworkInput = {
+  network: "n",
+  brokers: { a: { region }, b: { region } },
+  links: ["a -> b"],
+};
+
+test("names the link on which two brokers disagree", () => {
+  const peer = aBrokerConfig({ ...input, links: ["a -> b", "b -> a"] }, "b");
+  expect(compareWithPeers(aBrokerConfig(input, "a"), [peer])).toEqual({
+    result: "error",
+    message: expect.stringContaining("Differs from b in: link b:b-a."),
+  });
+});
+
+test.each<[Partial<LinkRecord>, string, string]>([
+  [{ answeredAt: 30, lag: 7 }, "ok", "in 7 ms"],
+  [{}, "error", "did not send"],
+  [{ probedAt: 30, answeredAt: 20 }, "error", "No reply from b"],
+  [{ answeredAt: 30, state: "configuration differs" }, "error", "ends differ"],
+  [{ answeredAt: 30, commanded: { run: "stop", counter: 1 } }, "error", "link start a:a-b"],
+])("reports a link, last probed at 20, that changes by %j as %s", async (change, result, text) => {
+  const broker = createFakeBroker(input, "a", async () => {
+    await rows.write(link, { ...before, ...change }, await rows.read(link));
+    return { Successful: [{ Id: "0" }] };
+  });
+  const [connector = expect.fail("no connector")] = broker.config.connectors;
+  const { link } = connector;
+  const rows = linkRows(broker.stateStore);
+  const before: LinkRecord = { ...createLinkRecord(link), state: "started", probedAt: 20 };
+  await rows.write(link, before, undefined);
+  const message = expect.stringContaining(text);
+  expect(await testLink(broker, connector, 1)).toMatchObject({ result, message });
+});
+
+test.each([
+  [1000, {}, "ok"],
+  [10, {}, "warning"],
+  [50, { maxConcurrency: 2 }, "ok"],
+  [1000, { maxConcurrency: 900 }, "warning"],
+])("reports a Lambda quota of %d with %j as %s", async (quota, deployment, result) => {
+  const broker = createFakeBroker({ ...input, deployment }, "a", () => ({}));
+  const setup = { ...broker.setup, endpoints: { lambda: "http://127.0.0.1:0" } };
+  const lambda = stubClient(createLambdaClients(setup)(region), () => ({
+    AccountLimit: { UnreservedConcurrentExecutions: quota },
+  }));
+  expect(await checkConcurrency(broker, lambda)).toMatchObject({ result });
+});
+
+describe("an existing queue", () => {
+  const queue = {
+    destination: "queue://q.fifo",
+    arn: `arn:aws:sqs:${region}:000000000000:q.fifo`,
+    encryptionKey: `arn:aws:kms:${region}:000000000000:key/right`,
+  } as ExistingResource;
+  function deny(Condition: object): object {
+    const Statement = { Effect: "Deny", Principal: "*", Action: "SQS:Send*", Condition };
+    return { Policy: JSON.stringify({ Statement }) };
+  }
+
+  test.each([
+    [{ KmsMasterKeyId: "right" }, "ok"],
+    [{ KmsMasterKeyId: "alias/aws/sqs" }, "ok"],
+    [{ KmsMasterKeyId: "alias/mine" }, "unknown"],
+    [{ KmsMasterKeyId: "wrong" }, "error"],
+    [{ RedrivePolicy: '{"maxReceiveCount":3}' }, "warning"],
+    [deny({ Bool: { "aws:SecureTransport": false } }), "ok"],
+    [deny({ ArnNotLike: { "aws:PrincipalArn": "arn:aws:iam::*:role/spanmq-n-a-*" } }), "ok"],
+    [deny({ ArnNotLike: { "aws:PrincipalArn": "arn:aws:iam::*:role/app" } }), "error"],
+    [deny({ StringNotEquals: { "aws:PrincipalOrgID": "o-1" } }), "unknown"],
+  ])("with %j is %s", async (Attributes, result) => {
+    const broker = createFakeBroker(input, "a", () => ({ Attributes }));
+    expect(await checkExistingResource(broker, queue)).toMatchObject({ result });
+  });
+
+  test("is an error if it is missing", async () => {
+    const missing = { name: "QueueDoesNotExist", $fault: "client" };
+    const broker = createFakeBroker(input, "a", () => Promise.reject(missing));
+    expect(await checkExistingResource(broker, queue)).toMatchObject({ result: "error" });
+  });
+
+  test("is an error until the broker has read it", async () => {
+    const broker = createFakeBroker(input, "a", () => ({}));
+    expect(await checkBrokerAccess(broker, queue)).toMatchObject({ result: "error" });
+    const record = {
+      pass: "",
+      leaseUntil: 0,
+      reading: { at: Date.now(), isEmpty: true, since: 0 },
+    };
+    await drainRows(broker.stateStore).write(queue.destination, record, undefined);
+    expect(await checkBrokerAccess(broker, queue)).toMatchObject({ result: "ok" });
+  });
+
+  test.each([
+    ["arn:aws:iam::111111111111:root", true],
+    ["222222222222", false],
+  ])("that allows %s admits account 111111111111: %s", (AWS, expected) => {
+    const Statement = [{ Effect: "Allow", Principal: { AWS }, Action: "sqs:*" }];
+    const roleArn = "arn:aws:iam::111111111111:role/r";
+    const request = { roleArn, action: "sqs:SendMessage", resourceArn: queue.arn };
+    expect(isAdmittedByPolicy(JSON.stringify({ Statement }), request)).toBe(expected);
+  });
+});
