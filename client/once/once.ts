@@ -96,14 +96,15 @@ export function once<M extends Identified, T>(
       handlerTimeoutMs: handlerTimeout,
       sendBatch: async () => {
         [result] = await Promise.allSettled([runHandler(message)]);
-        const isHandled = result.status === "fulfilled" && !asksForRedelivery(result.value);
+        const isHandled =
+          result.status === "fulfilled" && !asksForRedelivery(message, result.value);
         return [isHandled ? { status: "accepted" } : handlerRejection];
       },
     };
     const startedAt = now();
     const [deliveryResult] = await deliverOnce(strategy, [claim], startedAt);
     if (result?.status === "rejected") throw result.reason;
-    if (result && asksForRedelivery(result.value)) return { later: result.value.later };
+    if (result && asksForRedelivery(message, result.value)) return { later: result.value.later };
     if (deliveryResult?.outcome === "delivered" && result) {
       return {
         ran: true,
@@ -117,7 +118,12 @@ export function once<M extends Identified, T>(
   };
 }
 
-function asksForRedelivery(value: unknown): value is { readonly later: number } {
+/** `later` is an instruction only for a `ReceivedMessage`. For other input it is a plain value. */
+function asksForRedelivery(
+  message: Identified,
+  value: unknown,
+): value is { readonly later: number } {
+  if (!("deliveryCount" in message)) return false;
   return (
     typeof value === "object" &&
     value !== null &&

@@ -42,7 +42,8 @@ function onceContract(name: string, open: () => Promise<OnceStore>) {
   return describe(`once with ${name}`, () => {
     test("runs the handler again after it asked for a later delivery", async () => {
       const { guarded } = createFixture(await open());
-      expect(await guarded(() => ({ later: 500 }))(message)).toEqual({ later: 500 });
+      const received = { ...message, deliveryCount: 1 };
+      expect(await guarded(() => ({ later: 500 }))(received)).toEqual({ later: 500 });
       expect(await guarded(() => "booked")(message)).toEqual(ran("booked"));
     });
 
