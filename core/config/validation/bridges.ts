@@ -248,12 +248,17 @@ function validateOwner(input: unknown, bridge: unknown, path: KeyPath): ConfigFa
     ];
   if (owner === undefined || name === undefined || network === undefined) return [];
   // With an empty bridge name, only the fixed part of the role name remains.
-  const maxLength = maxRoleNameLength - getBridgeRoleName(network, owner, "").length;
+  const maxLength = getMaxBridgeNameLength(network, owner);
   if (name.length <= maxLength) return [];
   const message =
     `must have at most ${maxLength} characters, to fit in an IAM role ` +
     "name with the network and broker names";
   return [invalidValue([...path, "name"], name, message)];
+}
+
+/** Returns the room that the name of its IAM role leaves for the name of a bridge. */
+export function getMaxBridgeNameLength(network: string, owner: string): number {
+  return maxRoleNameLength - getBridgeRoleName(network, owner, "").length;
 }
 
 function readLocation(end: unknown): Record<"broker" | "arn", string | undefined> {

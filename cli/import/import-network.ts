@@ -1,0 +1,147 @@
+import { distance } from "fastest-levenshtein";
+import { checkStackLimits } from "../../core/config/deployment/stack-limits.ts";
+import type { Network } from "../../core/config/network.ts";
+import { parseNetwork } from "../../core/config/parse-network.ts";
+import { type ConfigFault, describeConfigFault } from "../../core/config/validation/fault.ts";
+import { readPath } from "../../core/config/validation/raw-input.ts";
+import { describeConfigWarning } from "../../core/config/warnings/warning.ts";
+import { CliError, exitCodes } from "../errors.ts";
+import { importBridges } from "./bridges/import-bridges.ts";
+import { importBrokers } from "./brokers.ts";
+import { type Draft, findBroker, type ImportOptions, type Settings } from "./draft.ts";
+import { Report, type ReportEntry } from "./report.ts";
+import { findElements, type InputFile, parseXml, type XmlElement } from "./xml.ts";
+
+export interface ImportResult {
+  /** The content of a valid network file. */
+  readonly network: { network: string; brokers: Record<string, Settings>; jmsBridges?: Settings[] };
+  readonly report: readonly ReportEntry[];
+  readonly warnings: readonly string[];
+}
+
+const fallbackRegion = "us-east-1";
+/** Validation needs an account. The network file leaves it to the deployment. */
+const sampleAccount = "000000000000";
+const maxElements = { broker: 500, networkConnector: 2_000, "jms-bridge": 1_000 };
+
+/** Converts ActiveMQ configurations and JMS bridge definitions to one network. */
+export function importNetwork(files: readonly InputFile[], options: ImportOptions): ImportResult {
+  const roots = files.map((file) => parseXml(file, options.placeholders ?? new Map()));
+  checkElementCounts(roots);
+  const draft: Draft = {
+    options,
+    report: new Report(),
+    brokers: [],
+    bridges: [],
+    origins: new Map(),
+    usedPeerKeys: new Set(),
+    connectorNames: [],
+  };
+  importBrokers(draft, roots);
+  importBridges(draft, roots);
+  if (draft.bridges.length === 0 && !draft.brokers.some(({ element }) => element))
+    throw new CliError(describeEmptyImport(draft, roots));
+  checkPeerFlags(draft);
+  const regionWarnings = assignRegions(draft);
+  const network = buildNetworkFile(draft);
+  const { warnings } = removeInvalidEntries(draft, network);
+  return {
+    network,
+    report: roots.flatMap((root) => draft.report.list(root)),
+    warnings: [...regionWarnings, ...warnings.map(describeConfigWarning)],
+  };
+}
+
+function checkElementCounts(roots: readonly XmlElement[]): void {
+  for (const [name, limit] of Object.entries(maxElements)) {
+    if (roots.flatMap((root) => findElements(root, name)).length > limit)
+      throw new CliError(`The files have over ${limit} <${name}> elements. Split the network.`);
+  }
+}
+
+function describeEmptyImport({ report }: Draft, roots: readonly XmlElement[]): string {
+  const reasons = roots
+    .flatMap((root) => report.list(root))
+    .filter(({ status }) => status === "unsupported")
+    .map(({ file, line, element, reason }) => `${file}:${line}: ${element}: ${reason}`);
+  return ["Found no ActiveMQ Classic broker or JMS bridge to import.", ...reasons].join("\n");
+}
+
+function checkPeerFlags({ options, usedPeerKeys }: Draft): void {
+  for (const key of options.peers?.keys() ?? []) {
+    if (usedPeerKeys.has(key)) continue;
+    throw new CliError(
+      `--peer ${key} matches no host, connector or bridge end. Run without it to see their names.`,
+      exitCodes.usage,
+    );
+  }
+}
+
+/** Applies the `--region` flags, and warns about brokers that still have no region. */
+function assignRegions(draft: Draft): string[] {
+  const { regions = [], defaultRegion } = draft.options;
+  for (const [name, region] of regions) {
+    const broker = findBroker(draft, name);
+    if (!broker) {
+      const known = draft.brokers.map((other) => other.name).join(", ");
+      throw new CliError(
+        `--region ${name} matches no broker. Use one of: ${known}.`,
+        exitCodes.usage,
+      );
+    }
+    broker.region = region;
+  }
+  for (const broker of draft.brokers) broker.region ??= defaultRegion;
+  const names = draft.brokers.filter(({ region }) => !region).map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [`${fallbackRegion} is assumed for ${names.join(", ")}; add --region BROKER=REGION`];
+}
+
+function buildNetworkFile({ options, brokers, bridges }: Draft): ImportResult["network"] {
+  const entries = brokers.map(({ name, region = fallbackRegion, settings }) => [
+    name,
+    // ActiveMQ creates any destination on first use.
+    { region, autoCreateDestinations: ["queue://>", "topic://>"], ...settings },
+  ]);
+  return {
+    network: options.network,
+    brokers: Object.fromEntries(entries),
+    ...(bridges.length > 0 && { jmsBridges: bridges }),
+  };
+}
+
+/** Validates as `spanmq check` does, and removes and reports entries until the file is valid. */
+function removeInvalidEntries(draft: Draft, file: object): Network {
+  for (;;) {
+    const parsed = parseNetwork(file, { distance, account: sampleAccount });
+    if (parsed.ok) {
+      const problems = checkStackLimits(parsed.network);
+      if (problems.length > 0) throw new CliError(problems.join("\n"));
+      return parsed.network;
+    }
+    // Removing an entry shifts the paths of later ones, so all are located first.
+    const invalid = parsed.faults.map((fault) => locateEntry(draft, file, fault));
+    for (const { list, entry, element, reason } of invalid) {
+      if (!list.includes(entry)) continue;
+      list.splice(list.indexOf(entry), 1);
+      draft.report.reject(element, `left out: ${reason}`);
+    }
+  }
+}
+
+interface InvalidEntry {
+  readonly list: unknown[];
+  readonly entry: unknown;
+  readonly element: XmlElement;
+  readonly reason: string;
+}
+
+function locateEntry({ origins }: Draft, file: object, fault: ConfigFault): InvalidEntry {
+  const depth = fault.path.findIndex((key) => typeof key === "number");
+  const list = readPath(file, fault.path.slice(0, depth));
+  const entry = readPath(file, fault.path.slice(0, depth + 1));
+  const element = origins.get(entry);
+  if (!element || !Array.isArray(list)) throw new CliError(describeConfigFault(fault));
+  const path = fault.path.slice(depth + 1);
+  return { list, entry, element, reason: describeConfigFault({ ...fault, path }) };
+}

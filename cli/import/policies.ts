@@ -1,0 +1,128 @@
+import { individualSchema, sharedSchema } from "../../core/config/schema/dead-letters.ts";
+import { policySchema } from "../../core/config/schema/policy.ts";
+import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
+import type { Draft, Settings } from "./draft.ts";
+import type { Report } from "./report.ts";
+import { copyAttributes, copySetting, findProblem, readDestinations } from "./settings.ts";
+import { findAttribute, findElements, readAttribute, type XmlElement } from "./xml.ts";
+
+/** Settings by destination filter. */
+type PolicyMap = Map<string, { readonly element: XmlElement; readonly settings: Settings }>;
+
+const allDestinations = ["queue://>", "topic://>"];
+const destinationKeys = ["queue", "topic"];
+
+/**
+ * ActiveMQ looks up policy entries and redelivery policies separately, while SpanMQ applies one
+ * policy to a destination. Each filter therefore gets the closest entry of both kinds. Entries
+ * without settings are kept, because they hide broader entries.
+ */
+export function importPolicies({ report, origins }: Draft, broker: XmlElement): Settings[] {
+  const maps = [
+    readPolicyMap(report, broker, "policyEntry", (entry) => readPolicy(report, entry, broker)),
+    readPolicyMap(report, broker, "redeliveryPolicy", (entry) => ({
+      redeliveryPolicy: copyAttributes(report, entry, redeliverySchema.shape, destinationKeys),
+    })),
+  ];
+  for (const plugin of findElements(broker, "redeliveryPlugin")) {
+    report.add(plugin, "changed", "its limits now count all redeliveries, including the client's");
+    copyAttributes(report, plugin, {});
+  }
+  return [...new Map(maps.flatMap((map) => [...map]))].map(([destination, { element }]) => {
+    const policy = Object.assign(
+      { destination },
+      ...maps.map((map) => findClosest(map, destination)),
+    );
+    origins.set(policy, element);
+    return policy;
+  });
+}
+
+function readPolicyMap(
+  report: Report,
+  broker: XmlElement,
+  name: string,
+  readSettings: (element: XmlElement) => Settings,
+): PolicyMap {
+  const map: PolicyMap = new Map();
+  const defaults = findElements(broker, "defaultEntry").flatMap((list) => findElements(list, name));
+  // Default entries come first, so that an explicit entry for `>` replaces them.
+  for (const element of new Set([...defaults, ...findElements(broker, name)])) {
+    const filters = defaults.includes(element) ? allDestinations : readDestinations(element);
+    const problem =
+      filters.length === 0
+        ? "a policy needs a queue or topic, and cannot select temporary destinations"
+        : findProblem(filters, policySchema.shape.destination.array());
+    if (problem) {
+      report.reject(element, problem);
+      continue;
+    }
+    report.add(element, "carried", `policy for ${filters.join(", ")}`);
+    const settings = readSettings(element);
+    for (const filter of filters) {
+      const earlier = map.get(filter)?.element;
+      if (earlier) report.add(earlier, "changed", `line ${element.line} replaces it for ${filter}`);
+      map.set(filter, { element, settings });
+    }
+  }
+  return map;
+}
+
+function readPolicy(report: Report, entry: XmlElement, broker: XmlElement): Settings {
+  const handled = [...destinationKeys];
+  const removal = findAttribute(entry, "gcInactiveDestinations");
+  if (removal && !(Number(readAttribute(broker, "schedulePeriodForDestinationPurge")) > 0)) {
+    handled.push(removal.name);
+    report.add(
+      removal,
+      "changed",
+      "left off: it needs a schedulePeriodForDestinationPurge above 0",
+    );
+  }
+  const settings = copyAttributes(report, entry, policySchema.shape, handled);
+  for (const filter of findElements(entry, "conditionalNetworkBridgeFilterFactory")) {
+    report.add(filter, "carried", "its settings are part of the policy");
+    Object.assign(settings, copyAttributes(report, filter, policySchema.shape));
+  }
+  for (const { children } of findElements(entry, "deadLetterStrategy")) {
+    for (const strategy of children) {
+      const options = readDeadLetterOptions(report, strategy);
+      if (!options) continue;
+      settings.deadLetterStrategy = { [strategy.name]: options };
+      report.add(strategy, "carried", "deadLetterStrategy");
+    }
+  }
+  return settings;
+}
+
+function readDeadLetterOptions(report: Report, strategy: XmlElement): Settings | undefined {
+  if (strategy.name === "discarding") return copyAttributes(report, strategy, {});
+  if (strategy.name === "individualDeadLetterStrategy")
+    return copyAttributes(report, strategy, individualSchema.shape);
+  if (strategy.name !== "sharedDeadLetterStrategy") return undefined;
+  const { shape } = sharedSchema;
+  const queues = findElements(strategy, "queue").map((queue) =>
+    copySetting(report, queue, "deadLetterQueue", readDestinations(queue).join(), shape),
+  );
+  return Object.assign(copyAttributes(report, strategy, shape), ...queues);
+}
+
+function findClosest(map: PolicyMap, destination: string): Settings | undefined {
+  if (map.has(destination)) return map.get(destination)?.settings;
+  let closest: string | undefined;
+  for (const filter of map.keys())
+    if (covers(filter, destination) && (!closest || covers(closest, filter))) closest = filter;
+  return closest === undefined ? undefined : map.get(closest)?.settings;
+}
+
+/** True if `broad` matches every destination that `narrow` matches. */
+function covers(broad: string, narrow: string): boolean {
+  const [outer = [], inner = []] = [broad, narrow].map((filter) => filter.split(/:\/\/|\./));
+  for (const [index, segment] of outer.entries()) {
+    if (segment === ">") return true;
+    const other = inner[index];
+    if (other === undefined || other === ">" || (segment !== "*" && segment !== other))
+      return false;
+  }
+  return outer.length === inner.length;
+}

@@ -1,0 +1,143 @@
+import { DOMParser, type Element, ParseError } from "@xmldom/xmldom";
+import { CliError } from "../errors.ts";
+import { resolvePlaceholders } from "./placeholders.ts";
+
+export const maxFileBytes = 1024 * 1024;
+const maxDepth = 100;
+
+export interface InputFile {
+  readonly path: string;
+  readonly content: Uint8Array;
+}
+
+/** An attribute or an element. Its name has no namespace prefix. */
+export interface XmlNode {
+  readonly name: string;
+  readonly file: string;
+  readonly line: number;
+  /** The attribute's value or the element's own text, with known placeholders replaced. */
+  readonly value: string;
+}
+
+export interface XmlElement extends XmlNode {
+  readonly attributes: readonly XmlNode[];
+  readonly children: readonly XmlElement[];
+}
+
+/** Parses one file. Nothing that the file refers to is loaded, and errors never quote it. */
+export function parseXml(file: InputFile, values: ReadonlyMap<string, string>): XmlElement {
+  function convert(element: Element, depth: number): XmlElement {
+    const line = element.lineNumber ?? 1;
+    if (depth > maxDepth)
+      throw new CliError(`${file.path}:${line}: elements may be nested at most ${maxDepth} deep.`);
+    const nodes = [...element.childNodes];
+    const text = nodes
+      .filter(({ nodeName }) => nodeName === "#text" || nodeName === "#cdata-section")
+      .map(({ nodeValue }) => nodeValue)
+      .join("");
+    return {
+      name: element.localName ?? element.tagName,
+      file: file.path,
+      line,
+      value: resolvePlaceholders(text, values),
+      attributes: [...element.attributes]
+        .filter(({ name, prefix }) => name !== "xmlns" && prefix !== "xmlns")
+        .map((attribute) => ({
+          name: attribute.localName ?? attribute.name,
+          file: file.path,
+          line: attribute.lineNumber ?? line,
+          value: resolvePlaceholders(attribute.value, values),
+        })),
+      children: nodes
+        .filter((node): node is Element => node.nodeType === node.ELEMENT_NODE)
+        .map((child) => convert(child, depth + 1)),
+    };
+  }
+  return convert(parseRoot(file.path, decode(file)), 1);
+}
+
+export function findAttribute(element: XmlElement | undefined, name: string): XmlNode | undefined {
+  return element?.attributes.find((attribute) => attribute.name === name);
+}
+
+/** An empty attribute counts as missing. */
+export function readAttribute(element: XmlElement | undefined, name: string): string | undefined {
+  return findAttribute(element, name)?.value || undefined;
+}
+
+/** Finds the outermost elements with one of the names, starting with the element itself. */
+export function findElements(element: XmlElement, ...names: string[]): XmlElement[] {
+  if (names.includes(element.name)) return [element];
+  return element.children.flatMap((child) => findElements(child, ...names));
+}
+
+/** Lists an element and everything inside it. */
+export function listElements(element: XmlElement): XmlElement[] {
+  return [element, ...element.children.flatMap(listElements)];
+}
+
+function decode({ path, content }: InputFile): string {
+  if (content.length > maxFileBytes)
+    throw new CliError(`${path} is over the limit of 1 MiB. Keep only its brokers and bridges.`);
+  const [first, second] = content;
+  if (first === 0xff || second === 0) return new TextDecoder("utf-16le").decode(content);
+  if (first === 0xfe || first === 0) return new TextDecoder("utf-16be").decode(content);
+  // Editors change a file's encoding without updating its declaration, so valid UTF-8 wins.
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(content);
+  } catch {
+    const start = new TextDecoder().decode(content.subarray(0, 200));
+    const [, encoding = "windows-1252"] = /encoding\s*=\s*["'](?!utf)([\w-]+)/i.exec(start) ?? [];
+    try {
+      return new TextDecoder(encoding).decode(content);
+    } catch {
+      throw new CliError(`${path}:1: the encoding ${encoding} is unknown. Save the file as UTF-8.`);
+    }
+  }
+}
+
+function parseRoot(path: string, text: string): Element {
+  if (!text.trimStart().startsWith("<")) throw new CliError(describeOtherFormat(path, text));
+  let problem = "";
+  const parser = new DOMParser({
+    // A fragment that was cut from a larger file often lacks these declarations.
+    xmlns: {
+      amq: "http://activemq.apache.org/schema/core",
+      xsi: "http://www.w3.org/2001/XMLSchema-instance",
+    },
+    onError(_level, message) {
+      if (message.startsWith("Unicode replacement character")) return;
+      problem ||= message;
+      throw new Error("The XML is not well-formed.");
+    },
+  });
+  // Pasting leaves blank lines before the declaration, which XML forbids.
+  const body = text.replace(/^\s*<\?xml\s[^>]*>/, (start) => start.replace(/[^\r\n]/g, " "));
+  try {
+    return parser.parseFromString(body, "text/xml").documentElement as Element;
+  } catch (error) {
+    const line = (error instanceof ParseError && error.locator?.lineNumber) || 1;
+    throw new CliError(`${path}:${line}: the XML is not well-formed. ${suggestFix(problem)}`);
+  }
+}
+
+function describeOtherFormat(path: string, text: string): string {
+  if (text.trim() === "") return `${path} is empty. Give an activemq.xml or a bridge definition.`;
+  if (text.includes("/subsystem="))
+    return (
+      `${path} is a WildFly command script, not XML. ` +
+      "Import the standalone.xml of the server that it was run on."
+    );
+  return `${path} is not XML. If it is Base64 from Amazon MQ, decode it first.`;
+}
+
+/** The parser's own message quotes the file, so it could show a password. */
+function suggestFix(problem: string): string {
+  if (/entity/i.test(problem))
+    return "Write & as &amp;, and replace custom entities with their text: they are never resolved.";
+  if (/namespace/i.test(problem)) return "Declare the namespace prefix with xmlns, or remove it.";
+  if (/mismatch|unclosed|end tag/i.test(problem)) return "Check that every element is closed.";
+  if (/attribute/i.test(problem))
+    return "Write each attribute once, in straight quotes, with < as &lt;.";
+  return "Check the tags and comments from this line on, and that there is one root element.";
+}
