@@ -17,11 +17,17 @@ const { shape: brokerShape } = brokerSchema.pick({
   useVirtualDestSubsOnCreation: true,
 });
 const { shape: transportShape } = brokerSchema.pick({ rebalanceClusterClients: true });
+/** Parts of a broker's configuration that can be imported without the rest. */
 const fragmentRoots = [
   "networkConnectors",
   "networkConnector",
   "destinationPolicy",
+  "policyEntry",
   "destinationInterceptors",
+  "virtualDestinations",
+  "compositeQueue",
+  "compositeTopic",
+  "virtualTopic",
 ];
 const purgeKey = "schedulePeriodForDestinationPurge";
 
