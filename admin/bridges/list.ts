@@ -7,23 +7,20 @@ import type { AdminBroker } from "../shared/broker.ts";
 import { type AdminNetwork, getErrorText, readBrokers, withTimeout } from "../shared/network.ts";
 import type { BridgeEndInfo, BridgeInfo } from "../types/status.ts";
 import { type BridgeControl, createBridgeControl } from "./control.ts";
+import { readBridgeStatus } from "./status.ts";
 
-/** Asks each bridge that the broker runs for its status. */
+/** Reads the status of each bridge that the broker runs. */
 export function readBridges(
   broker: AdminBroker,
   { timeoutMs }: AdminNetwork,
 ): Promise<readonly BridgeInfo[]> {
-  const bridges = listOwnBridges(broker).map(async ({ name, owner, source, target }) => {
+  const bridges = listOwnBridges(broker).map(async (bridge) => {
+    const { name, owner, source, target } = bridge;
     const info = { name, broker: owner, source: describeEnd(source), target: describeEnd(target) };
     try {
-      // Twice the timeout allows for a cold start.
       return {
         ...info,
-        status: await withTimeout(
-          openBridge(broker, name).status(),
-          timeoutMs * 2,
-          `bridge ${name}`,
-        ),
+        status: await withTimeout(readBridgeStatus(broker, bridge), timeoutMs, `bridge ${name}`),
       };
     } catch (error) {
       return { ...info, error: getErrorText(error) };
@@ -34,10 +31,10 @@ export function readBridges(
 
 export async function findBridge(network: AdminNetwork, name: string): Promise<BridgeControl> {
   const { items, unreachable } = await readBrokers(network, {}, async (broker) =>
-    listOwnBridges(broker).map((bridge) => ({ broker, name: bridge.name })),
+    listOwnBridges(broker).map((bridge) => ({ broker, config: bridge, name: bridge.name })),
   );
   const found = items.find((bridge) => bridge.name === name);
-  if (found) return openBridge(found.broker, name);
+  if (found) return openBridge(found.broker, found.config);
   const hints = [
     `found ${items.map((bridge) => bridge.name).join(", ") || "none"}`,
     ...unreachable.map(({ broker, error }) => `broker ${broker} is unreachable (${error})`),
@@ -52,8 +49,12 @@ function listOwnBridges({ config }: AdminBroker): readonly JmsBridgeConfig[] {
 }
 
 /** A bridge's function has the same name as its role. */
-function openBridge({ setup, config }: AdminBroker, name: string): BridgeControl {
-  return createBridgeControl(setup, getBridgeRoleName(config.network, config.broker, name));
+function openBridge(broker: AdminBroker, bridge: JmsBridgeConfig): BridgeControl {
+  const functionName = getBridgeRoleName(broker.config.network, bridge.owner, bridge.name);
+  return {
+    ...createBridgeControl(broker.setup, functionName),
+    status: () => readBridgeStatus(broker, bridge),
+  };
 }
 
 function describeEnd(end: BridgeEnd): BridgeEndInfo {

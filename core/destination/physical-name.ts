@@ -15,7 +15,7 @@ export interface PhysicalNameOptions {
 /** Maximum combined length of the encoded network and broker ids. Role names then still fit. */
 export const maxCombinedIdLength = 40;
 
-const hashLength = 20;
+export const hashLength = 20;
 
 export interface DecodedName {
   readonly network: string;
@@ -110,12 +110,12 @@ function escapeCodeUnit(unit: string): string {
 }
 
 /** For example, `a.b` becomes `a-b`, `a-b` becomes `a_-b`, and `a/b` becomes `a_x2f_b`. */
-function escapeName(text: string): string {
+export function escapeName(text: string): string {
   return text.replace(/[^A-Za-z0-9]/g, escapeCodeUnit);
 }
 
 /** Joins as many whole escape sequences as fit. A partial one could decode as a different name. */
-function truncateEscaped(units: readonly string[], maxLength: number): string {
+export function truncateEscaped(units: readonly string[], maxLength: number): string {
   let head = "";
   for (const unit of units) {
     if (head.length + unit.length > maxLength) break;

@@ -6,6 +6,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts";
 import { describeOwnerStatement, listOwnerStatements } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
+import { checkDestinationName } from "../../core/config/warnings/names.ts";
 import { type ConfigWarning, describeConfigWarning } from "../../core/config/warnings/warning.ts";
 
 const reportedByApp = new WeakMap<IConstruct, Set<string>>();
@@ -31,8 +32,27 @@ export function reportNetworkWarnings(stack: Stack, network: Network): void {
   }
 }
 
+/** Warns about a doubtful name from CDK code. Names in the file were checked when it was read. */
+export function reportDoubtfulName(
+  stack: Stack,
+  config: BrokerConfig,
+  list: "queues" | "topics",
+  name: string,
+): void {
+  if (config[list].includes(name)) return;
+  const path = `brokers.${config.broker}.${list}`;
+  reportWarnings(stack, checkDestinationName(path, name));
+  if (name.split(".").some((element) => element === "*" || element === ">"))
+    warnOnce(
+      stack,
+      "declared-pattern",
+      `${path}: "${name}" declares one destination with that literal name; to grant access by ` +
+        "pattern, call the broker's grantSend or grantConsume",
+    );
+}
+
 /** Adds the warnings to `stack`, except those that the same app has already reported. */
-export function reportWarnings(stack: Stack, warnings: readonly ConfigWarning[]): void {
+function reportWarnings(stack: Stack, warnings: readonly ConfigWarning[]): void {
   for (const warning of warnings) warnOnce(stack, warning.warning, describeConfigWarning(warning));
 }
 

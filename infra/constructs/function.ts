@@ -114,7 +114,7 @@ function selectCode(stack: Stack, entry: string): NodejsFunctionProps {
  * Writes tokens as cdk-nag does (`<AWS::Region>`), because a finding's id cannot contain tokens.
  * Resolving through the stack also covers tokens from the app's own copy of the CDK.
  */
-function formatArnForNag(stack: Stack, arn: string): string {
+export function formatArnForNag(stack: Stack, arn: string): string {
   const resolved: string | { "Fn::Join": [string, (string | { Ref: string })[]] } =
     stack.resolve(arn);
   const parts = typeof resolved === "string" ? [resolved] : resolved["Fn::Join"][1];
@@ -124,9 +124,11 @@ function formatArnForNag(stack: Stack, arn: string): string {
 function explainWildcard(wildcard: string): string {
   if (wildcard === "*")
     return (
-      "These actions (sns:Unsubscribe, sqs:ListQueues, sns:ListTopics, " +
+      "These actions (sqs:ListQueues, sns:ListTopics, " +
       "lambda:ListEventSourceMappings) do not support resource-level permissions."
     );
+  if (/:sns:[^:]+:\*:\*$/.test(wildcard))
+    return "The broker must unsubscribe from an existing topic that the stack no longer names.";
   return wildcard.endsWith(":event-source-mapping:*")
     ? "Event source mapping ids are random. A condition limits access to this function's mappings."
     : "Destinations are created at run time, so access is limited by this broker's name prefix.";

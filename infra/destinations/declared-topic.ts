@@ -68,18 +68,27 @@ export class DeclaredTopic extends Construct {
   }
 
   /**
-   * Grants permission to connect with the SpanMQ client and to publish to this topic.
+   * Grants permission to connect with the SpanMQ client and to publish to this topic. The client
+   * publishes to a composite through the broker's ingress queue, so the grant includes that queue.
    *
    * @param grantee The publisher's function or role, in any stack.
    */
   grantSend(grantee: IGrantable): Grant {
-    const { local } = this.#props;
+    const { local, name } = this.#props;
+    const ingress = isFifoName(name) ? local.ingressFifoQueue : local.ingressQueue;
+    const ingressGrant = Grant.addToPrincipal({
+      grantee,
+      actions: ["sqs:SendMessage"],
+      resourceArns: [local.queueArn(ingress)],
+    });
     const grant = Grant.addToPrincipal({
       grantee,
       actions: ["sns:Publish"],
       resourceArns: [this.#importedTopic.topicArn],
     });
-    return withKeyGrant(grant, grantee, this.#existing).combine(grantConnect(grantee, local));
+    return withKeyGrant(grant, grantee, this.#existing)
+      .combine(ingressGrant)
+      .combine(grantConnect(grantee, local));
   }
 
   /**

@@ -25,9 +25,8 @@ export function getExistingPermissions(
       getConfirmPermission(topology),
     ];
   if (listArns(local, "topic").length === 0) return permissions;
-  // sns:Unsubscribe does not support resource-level permissions.
   if (role === "deployment")
-    return [...permissions, { actions: ["sns:Unsubscribe"], resources: ["*"] }];
+    return [...permissions, { actions: ["sns:Unsubscribe"], resources: listArns(local, "topic") }];
   // A client queue that is older than the topic's entry needs a new policy.
   const actions = ["sqs:ListQueueTags", "sqs:SetQueueAttributes"];
   return [...permissions, { actions, resources: [getClientQueueArnPattern(local)] }];

@@ -6,6 +6,7 @@ import { buildArn } from "../../core/destination/location.ts";
 import type { Topology } from "../config/topology.ts";
 import { auditActions } from "../constructs/audit-table.ts";
 import type { Permission } from "../constructs/function.ts";
+import { getTopicSources } from "./existing.ts";
 import {
   getAllQueuesArnPattern,
   getClientQueueArnPattern,
@@ -133,9 +134,9 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
       actions: ["sns:Subscribe", "sns:ListSubscriptionsByTopic"],
       resources: [getTopicArnPattern(local)],
     },
-    // These actions do not support resource-level permissions.
+    // This action does not support resource-level permissions.
     { actions: ["lambda:ListEventSourceMappings"], resources: ["*"] },
-    { actions: ["sns:SetSubscriptionAttributes", "sns:Unsubscribe"], resources: ["*"] },
+    ...getSubscriptionPermissions(topology),
     { actions: ["sns:Publish"], resources: [local.topicArn(local.advisoryTopic)] },
     ...getAdvisoryPermissions(topology),
     ...getInactivityPermissions(topology),
@@ -190,6 +191,22 @@ export function getDeploymentPermissions({ local, peers }: Topology): readonly P
       actions: ["sns:DeleteTopic"],
       resources: [getTopicArnPattern(local)],
       conditions: requireDynamicResourceTags("ResourceTag", local),
+    },
+  ];
+}
+
+/**
+ * SNS authorises these actions against the subscription's topic. Control unsubscribes from an
+ * existing topic after its entry is deleted, when the stack can no longer name that topic.
+ */
+function getSubscriptionPermissions({ config, local }: Topology): Permission[] {
+  const topics = [getTopicSources(local)].flat();
+  const allTopics = buildArn("sns", { ...local.location, account: "*" }, "*");
+  return [
+    { actions: ["sns:SetSubscriptionAttributes"], resources: topics },
+    {
+      actions: ["sns:Unsubscribe"],
+      resources: config.deployment?.restrictUnsubscribe ? topics : [allTopics],
     },
   ];
 }

@@ -9,6 +9,7 @@ import { buildArn, getPartition } from "../../core/destination/location.ts";
 import type { Topology } from "../config/topology.ts";
 import { BrokerFunction, isRuntimeFunction } from "../constructs/function.ts";
 import { visitResources } from "../constructs/visit.ts";
+import { addOperatorPolicies } from "../iam/operators.ts";
 import { addDashboard } from "./dashboard.ts";
 import { encryptResources, grantKeys, listReachableKeys } from "./encryption.ts";
 import { addNotifications } from "./notifications.ts";
@@ -29,6 +30,7 @@ export function applyDeploymentSettings(stack: Stack, network: Network, topology
       handler.function.addEnvironment("POWERTOOLS_LOG_LEVEL", settings.logLevel.toUpperCase());
   }
   for (const scope of stack.node.children) configureResources(scope, settings);
+  addOperatorPolicies(stack, topology);
   addTags(stack, topology);
   if (settings.permissionsBoundary) addBoundary(stack, topology, settings.permissionsBoundary);
   if (settings.alarmTopic) addNotifications(stack, topology, settings.alarmTopic);

@@ -1,5 +1,6 @@
 import { Lazy, Stack } from "aws-cdk-lib";
 import type { Alarm } from "aws-cdk-lib/aws-cloudwatch";
+import type { Grant, IGrantable } from "aws-cdk-lib/aws-iam";
 import { Construct } from "constructs";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
@@ -8,7 +9,6 @@ import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
 import type { Network } from "../../core/config/network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
 import { findSqsRedrive } from "../../core/config/redelivery.ts";
-import { checkDestinationName } from "../../core/config/warnings/names.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
@@ -24,7 +24,11 @@ import { BrokerResources } from "../broker/resources.ts";
 import { Tick } from "../broker/tick.ts";
 import { sortBrokerConfig } from "../config/sort-config.ts";
 import { getTopology, type Topology } from "../config/topology.ts";
-import { reportNetworkWarnings, reportStackLimits, reportWarnings } from "../config/warnings.ts";
+import {
+  reportDoubtfulName,
+  reportNetworkWarnings,
+  reportStackLimits,
+} from "../config/warnings.ts";
 import { BacklogAlarms } from "../constructs/alarms.ts";
 import {
   DeclaredQueue,
@@ -37,6 +41,12 @@ import {
   type DurableSubscription,
 } from "../destinations/durable-subscription.ts";
 import { addSqsRedrive, getPolicyQueueOptions } from "../destinations/redelivery.ts";
+import {
+  grantConsumeByName,
+  grantRequestByName,
+  grantSendByName,
+} from "../iam/destination-grants.ts";
+import { grantOperate, grantReadOnly, selectOperatorsRole } from "../iam/operators.ts";
 import { addLifecycleResources } from "../lifecycle/lifecycle.ts";
 import { applyDeploymentSettings } from "../settings/apply.ts";
 import { allowCrossAccountBridges } from "./bridge-access.ts";
@@ -126,7 +136,7 @@ export class BrokerStack extends Stack {
     reportStackLimits(this, config);
     this.broker = broker;
     this.#topology = topology;
-    this.#operatorsRoleArn = operatorsRoleArn;
+    this.#operatorsRoleArn = selectOperatorsRole(topology, operatorsRoleArn);
     this.#timeoutSeconds = timeoutSeconds;
     this.#backlogAlarms = new BacklogAlarms(
       alarmAfterSeconds ?? config.deployment?.alarmAfterSeconds,
@@ -151,7 +161,7 @@ export class BrokerStack extends Stack {
           connector,
           dispatch: this.functions.dispatch.function,
           timeoutSeconds,
-          operatorsRoleArn,
+          operatorsRoleArn: this.#operatorsRoleArn,
           maxConcurrency: linkConcurrency,
           deadLetters: this.resources.deadLetters,
           fifoDeadLetters: connector.fifo && this.#ensureFifoResources().deadLetters,
@@ -214,7 +224,7 @@ export class BrokerStack extends Stack {
         ...this.#getDestinationProps(name),
       });
     if (!existing) this.#backlogAlarms.watch(declared.resource);
-    this.#checkName("queues", name);
+    reportDoubtfulName(this, this.#topology.config, "queues", name);
     this.#queues.set(name, declared);
     return declared;
   }
@@ -232,12 +242,37 @@ export class BrokerStack extends Stack {
         this.#topology.local.topic(name),
         this.#getDestinationProps(name),
       );
-    this.#checkName("topics", name);
+    reportDoubtfulName(this, this.#topology.config, "topics", name);
     this.#topics.set(name, declared);
     if (!isFifoName(name)) this.#ensureFeed();
     else if (this.#topology.outgoing.some(({ fifo }) => fifo))
       this.#ensureFifoResources().addFeed();
     return declared;
+  }
+
+  /** Allows sending to names or patterns, such as `topic://prices.>`. Declares nothing. */
+  grantSend(grantee: IGrantable, ...destinations: string[]): Grant {
+    return grantSendByName(grantee, this.#topology.local, destinations);
+  }
+
+  /** Allows consuming from names or patterns, and replying to requests. Declares nothing. */
+  grantConsume(grantee: IGrantable, ...destinations: string[]): Grant {
+    return grantConsumeByName(grantee, this.#topology.local, destinations);
+  }
+
+  /** Allows sending requests to names or patterns, and receiving the replies. Declares nothing. */
+  grantRequest(grantee: IGrantable, ...destinations: string[]): Grant {
+    return grantRequestByName(grantee, this.#topology.local, destinations);
+  }
+
+  /** Allows the admin API's status and listings, but no access to messages and no change. */
+  grantReadOnly(grantee: IGrantable): Grant {
+    return grantReadOnly(grantee, this.#topology);
+  }
+
+  /** Allows the admin API. Only `operatorsRoleArn` can also redrive to feed and inbound queues. */
+  grantOperate(grantee: IGrantable): Grant {
+    return grantOperate(grantee, this.#topology);
   }
 
   /** Creates the queue that passes topic messages to the dispatch function, unless it exists. */
@@ -260,12 +295,6 @@ export class BrokerStack extends Stack {
       timeoutSeconds: this.#timeoutSeconds,
     });
     return this.#fifoResources;
-  }
-
-  /** Warns about a doubtful name from CDK code. Names in the file were checked when it was read. */
-  #checkName(list: "queues" | "topics", name: string): void {
-    if (!this.#topology.config[list].includes(name))
-      reportWarnings(this, checkDestinationName(`brokers.${this.broker}.${list}`, name));
   }
 
   #getDestinationProps(name: string): DeclaredQueueProps {

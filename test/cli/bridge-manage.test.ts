@@ -6,6 +6,8 @@ import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
+import { createSession, getRole } from "../support/iam/recorder.ts";
+import { operatorsRoleArn } from "../support/iam/roles.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -14,6 +16,7 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
   network: "net",
+  deployment: { operatorsRoleArn },
   brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
   links: ["us <-> eu"],
   jmsBridges: [
@@ -155,7 +158,12 @@ function getUrl(name: string): string {
 }
 
 function getOptions(broker: keyof typeof regions) {
-  return { network: "net", broker, env: network.environmentFor(regions[broker]) };
+  const session = createSession(getRole(operatorsRoleArn));
+  return {
+    network: "net",
+    broker,
+    env: { ...network.environmentFor(regions[broker]), ...session },
+  };
 }
 
 function run(...args: string[]) {

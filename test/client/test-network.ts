@@ -1,11 +1,15 @@
 import { afterAll, beforeAll, expect, vi } from "vitest";
 import { type Connection, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import { grantConsumeByName, grantSendByName } from "../../infra/iam/destination-grants.ts";
 import { type Clients, clientsFor, destroyClients, type Endpoints } from "../../local/endpoints.ts";
+import type { Environment } from "../../local/lambda/functions.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { createFaultProxy } from "../support/hostile/fault-proxy.ts";
 import type { FaultName } from "../support/hostile/faults.ts";
 import { seed } from "../support/hostile/seed.ts";
+import { createSession } from "../support/iam/recorder.ts";
+import { createApplicationRole } from "../support/iam/roles.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -64,6 +68,12 @@ export function useNetwork(input: NetworkInput, faults = mildFaults, tick = true
   };
   const getRegion = (broker: string): string =>
     running().brokers.find(({ id }) => id === broker)?.region ?? "";
+  const sessions = new Map<string, Environment>();
+  const getSession = (broker: string): Environment => {
+    const session = sessions.get(broker) ?? createClientSession(input, broker);
+    sessions.set(broker, session);
+    return session;
+  };
   return {
     running,
     /** Returns SDK clients that bypass fault injection. */
@@ -83,11 +93,21 @@ export function useNetwork(input: NetworkInput, faults = mildFaults, tick = true
         ...(clientID !== undefined && { clientID }),
         network: "test",
         broker,
-        env: running().environmentFor(getRegion(broker)),
+        env: { ...running().environmentFor(getRegion(broker)), ...getSession(broker) },
         onProblem: (problem) => void problems.push(problem),
       });
       connections.push(connection);
       return connection;
     },
   };
+}
+
+/** Has a connection's calls checked against the grants to send and consume. */
+function createClientSession(input: NetworkInput, broker: string): Environment {
+  return createSession(
+    createApplicationRole(input, broker, (role, { local }) => {
+      grantSendByName(role, local, ["queue://>", "topic://>"]);
+      grantConsumeByName(role, local, ["queue://>"]);
+    }),
+  );
 }

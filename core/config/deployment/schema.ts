@@ -14,6 +14,12 @@ const keyArnSchema = patternSchema(
   /^arn:aws[a-z-]*:kms:[a-z0-9-]+:\d{12}:key\/([\da-f-]{36}|mrk-[\da-f]{32})$/,
 );
 
+const roleArnSchema = patternSchema(
+  "must be the ARN of an IAM role, such as arn:aws:iam::123456789012:role/operators; " +
+    "`aws iam get-role` prints it",
+  /^arn:aws[a-z-]*:iam::\d{12}:role\/([\w+=,.@/-]{1,510}\/)?[\w+=,.@-]{1,64}$/,
+);
+
 /** The `deployment` object of a network or a broker. */
 export const deploymentSchema = z.strictObject(
   {
@@ -31,6 +37,18 @@ export const deploymentSchema = z.strictObject(
     )
       .exactOptional()
       .describe("The name or ARN of the managed policy that bounds every role."),
+    operatorsRoleArn: roleArnSchema
+      .exactOptional()
+      .describe("An existing role that may use the whole admin API, including redrives."),
+    readOnlyRoleArn: roleArnSchema
+      .exactOptional()
+      .describe("An existing role that may read status and listings, but no messages."),
+    attachRolePolicies: booleanSchema()
+      .exactOptional()
+      .describe("False creates the operator and read-only policies without attaching them."),
+    restrictUnsubscribe: booleanSchema()
+      .exactOptional()
+      .describe("Limits sns:Unsubscribe to the topics that the broker currently has."),
     tags: z
       .record(z.string(), z.string("must be text in quotes"), "must be an object of tags")
       .exactOptional()

@@ -80,6 +80,11 @@ export function estimateResources(config: BrokerConfig): number {
   let count = 55 + 2 * destinations + 3 * linkQueues + 16 * bridges;
   count += 3 * listSqsRedrives(config).length;
   if (deployment.alarmAfterSeconds) count += config.queues.length + linkQueues + bridges;
+  // A role's policy is split when it names many resources by ARN.
+  const existing = config.queues.length + config.topics.length - queues.length - topics.length;
+  const policiesPerRole = 1 + Math.ceil((existing + bridges) / 4);
+  if (deployment.operatorsRoleArn) count += policiesPerRole;
+  if (deployment.readOnlyRoleArn) count += policiesPerRole;
   if (deployment.alarmTopic) count += 11 + 2 * bridges;
   return count;
 }

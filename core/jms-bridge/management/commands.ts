@@ -62,7 +62,11 @@ export async function manageBridge(
   return readStatus(ports);
 }
 
-async function readStatus({ bridge, store, queueInfo }: ManagementPorts): Promise<BridgeStatus> {
+interface StatusPorts extends Pick<BridgePorts, "store" | "queueInfo"> {
+  readonly bridge: Pick<BridgePorts["bridge"], "name" | "removed">;
+}
+
+export async function readStatus({ bridge, store, queueInfo }: StatusPorts): Promise<BridgeStatus> {
   const [{ state }, counters, waiting, parked] = await Promise.all([
     store.read(),
     store.readCounters(),

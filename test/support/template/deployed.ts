@@ -5,6 +5,7 @@ import type { Statement } from "./policy.ts";
 /** A template resource with `Ref`, `Fn::GetAtt` and `Fn::Join` resolved. */
 export interface DeployedResource {
   readonly logicalId: string;
+  readonly arn: string;
   readonly type: string;
   // biome-ignore lint/suspicious/noExplicitAny: properties of any CloudFormation resource
   readonly properties: any;
@@ -20,21 +21,26 @@ export interface ResolvedTemplate {
   named(type: string, property: string, value: string): DeployedResource;
   /** Returns the resource policy statements of a queue, topic or table. */
   resourcePolicy(arn: string): readonly Statement[];
-  /** Returns the statements of a role's inline policies. */
+  /** Returns the statements of a role's inline and managed policies. */
   identityPolicy(roleName: string): readonly Statement[];
 }
 
 /** Synthesises a stack and resolves its references. `account` is used if the stack has none. */
 export function resolveTemplate(stack: Stack, account = "111111111111"): ResolvedTemplate {
   const template = Template.fromStack(stack).toJSON();
-  const context = {
+  return resolveResources(stack.stackName, {
     account: Token.isUnresolved(stack.account) ? account : stack.account,
     region: stack.region,
     resources: template.Resources,
-  };
-  const resources = Object.entries<RawResource>(template.Resources).map(
+  });
+}
+
+/** Resolves the references of a template that is already synthesised. */
+export function resolveResources(stackName: string, context: StackContext): ResolvedTemplate {
+  const resources = Object.entries(context.resources).map(
     ([logicalId, raw]): DeployedResource => ({
       logicalId,
+      arn: getArn(logicalId, context),
       type: raw.Type,
       properties: resolve(raw.Properties ?? {}, context),
       metadata: raw.Metadata ?? {},
@@ -50,7 +56,7 @@ export function resolveTemplate(stack: Stack, account = "111111111111"): Resolve
     ofType,
     named: (type, property, value) => {
       const found = ofType(type).find(({ properties }) => properties[property] === value);
-      if (!found) throw new Error(`no ${type} with ${property} ${value} in ${stack.stackName}`);
+      if (!found) throw new Error(`no ${type} with ${property} ${value} in ${stackName}`);
       return found;
     },
     resourcePolicy: (arn) => [
@@ -68,7 +74,9 @@ export function resolveTemplate(stack: Stack, account = "111111111111"): Resolve
     ],
     identityPolicy: (roleName) => [
       ...listStatements(
-        ofType("AWS::IAM::Policy").filter(({ properties }) => properties.Roles.includes(roleName)),
+        [...ofType("AWS::IAM::Policy"), ...ofType("AWS::IAM::ManagedPolicy")].filter(
+          ({ properties }) => properties.Roles?.includes(roleName),
+        ),
       ),
       ...ofType("AWS::IAM::Role")
         .filter(({ properties }) => properties.RoleName === roleName)
@@ -87,7 +95,7 @@ interface RawResource {
   readonly Properties?: Readonly<Record<string, unknown>>;
   readonly Metadata?: Readonly<Record<string, unknown>>;
   readonly DependsOn?: string | readonly string[];
-  readonly DeletionPolicy?: string;
+  readonly DeletionPolicy?: string | undefined;
 }
 interface StackContext {
   readonly account: string;

@@ -132,14 +132,22 @@ function splitArn(arn: string): readonly string[] {
   return [...parts.slice(0, 5), parts.slice(5).join(":")];
 }
 
+const compiledWildcards = new Map<string, RegExp>();
+
 function matchesWildcard(pattern: string, value: string): boolean {
+  const expression = compiledWildcards.get(pattern) ?? compileWildcard(pattern);
+  compiledWildcards.set(pattern, expression);
+  return expression.test(value);
+}
+
+function compileWildcard(pattern: string): RegExp {
   return new RegExp(
     `^${pattern
       .replace(/[.+^${}()|[\]\\]/g, "\\$&")
       .replaceAll("*", ".*")
       .replaceAll("?", ".")}$`,
     "s",
-  ).test(value);
+  );
 }
 
 function getAccount(arn: string): string {

@@ -21,7 +21,11 @@ export const production: NetworkInput = {
     us: {
       region: "us-east-1",
       account: usAccount,
-      deployment: { encryptionKey: usKey },
+      deployment: {
+        encryptionKey: usKey,
+        operatorsRoleArn: `arn:aws:iam::${usAccount}:role/team/operators`,
+        readOnlyRoleArn: `arn:aws:iam::${usAccount}:role/viewers`,
+      },
       queues: ["orders", "orders.fifo", "late"],
       topics: ["prices", "prices.fifo", "late"],
       consumers: [{ destination: "topic://prices", clientID: "a", subscriptionName: "b" }],

@@ -1,0 +1,178 @@
+import type { Stack } from "aws-cdk-lib";
+import { describe, expect, test } from "vitest";
+import { sha256 } from "../../../aws/crypto/keys.ts";
+import type { DeploymentSettings } from "../../../core/config/deployment/schema.ts";
+import { getBrokerAddresses } from "../../../core/destination/addresses.ts";
+import { toDestination } from "../../../core/destination/destination.ts";
+import { compileFilter } from "../../../core/destination/filter.ts";
+import { brokerId } from "../../../core/ids.ts";
+import type { BrokerStack } from "../../../infra/stack/broker-stack.ts";
+import type { BrokerStackOptions } from "../../../infra/stack/options.ts";
+import { capturePolicy } from "../../support/iam/roles.ts";
+import { resolveTemplate } from "../../support/template/deployed.ts";
+import { buildTestStack, euAccount, usAccount } from "../../support/template/networks.ts";
+import { evaluateRequest, type Statement } from "../../support/template/policy.ts";
+import { usKey } from "../../support/template/production.ts";
+
+const location = { region: "us-east-1", account: usAccount };
+const own = getBrokerAddresses("net", { id: brokerId("us"), ...location }, sha256);
+const operatorsRoleArn = own.roleArn("team/operators");
+const existing = Array.from({ length: 20 }, (_, index) => ({
+  name: `legacy.${index}`,
+  arn: own.queueArn(String(index).padEnd(80, "x")),
+  encryptionKey: usKey,
+}));
+
+describe("grants by name", () => {
+  const broker = buildBroker();
+  const long = "x".repeat(45);
+  const elements = ["orders", "a-b", "é", "fifo", long];
+  const extend = (names: string[]) =>
+    names.flatMap((name) => elements.map((last) => `${name}.${last}`));
+  const names = [...elements, ...extend(elements), ...extend(extend(elements))];
+
+  test.each([
+    ">",
+    "*",
+    "orders.>",
+    "orders.*",
+    "*.é",
+    "*.a-b.>",
+    "*.*.>",
+    "orders.*.fifo",
+    `${long}.>`,
+    `${long}.${long}.*`,
+    "orders,a-b.*",
+  ])("%s covers every queue that it matches", (pattern) => {
+    const policy = capturePolicy((role) => broker.grantConsume(role, pattern));
+    const matching = names
+      .map((name) => toDestination(name))
+      .filter(compileFilter(toDestination(pattern)));
+    expect(matching).not.toEqual([]);
+    expect(
+      matching.filter((queue) => !allows(policy, "sqs:ReceiveMessage", own.destinationArn(queue))),
+    ).toEqual([]);
+  });
+
+  test.each(["orders2", "orders-old", "order", "old.orders", `${long}.${long}`])(
+    "orders.> does not cover %s",
+    (name) => {
+      const policy = capturePolicy((role) => broker.grantConsume(role, "orders.>"));
+      expect(allows(policy, "sqs:ReceiveMessage", own.queueArn(own.queue(name)))).toBe(false);
+    },
+  );
+
+  test("declare nothing, and include matching existing queues with their keys", () => {
+    const before = broker.node.findAll().length;
+    const policy = capturePolicy((role) => broker.grantRequest(role, "legacy.*", "topic://new"));
+    expect(broker.node.findAll()).toHaveLength(before);
+    expect(existing.every(({ arn }) => allows(policy, "sqs:SendMessage", arn))).toBe(true);
+    expect(allows(policy, "kms:GenerateDataKey", usKey)).toBe(true);
+    expect(allows(policy, "sns:Publish", own.topicArn(own.topic("new")))).toBe(true);
+  });
+
+  test.each([
+    [[], "needs a destination"],
+    [[""], "grant:"],
+    [["orders*"], "orders*"],
+    [[own.queueArn("q")], "ARN"],
+    [[broker.stackId], "known at synthesis"],
+  ])("reject invalid destinations (%#)", (destinations, message) => {
+    expect(() => capturePolicy((role) => broker.grantSend(role, ...destinations))).toThrow(message);
+  });
+
+  test("are suggested when queue() gets a pattern", () => {
+    broker.queue("jobs.>");
+    expect(listWarnings(broker)).toContain("call the broker's grantSend");
+  });
+
+  test("a declared topic's grantSend covers composites", () => {
+    const policy = capturePolicy((role) => broker.topic("prices").grantSend(role));
+    expect(allows(policy, "sqs:SendMessage", own.queueArn(own.ingressQueue))).toBe(true);
+  });
+
+  test("grantOperate allows a purge, and grantReadOnly only reads", () => {
+    expect(
+      allows(
+        capturePolicy((role) => broker.grantOperate(role)),
+        "sqs:PurgeQueue",
+        own.queueArn(own.queue("a")),
+      ),
+    ).toBe(true);
+    for (const action of capturePolicy((role) => broker.grantReadOnly(role)).flatMap(
+      ({ Action }) => Action,
+    ))
+      expect(action).toMatch(/:(Get|BatchGet|Query|List)/);
+  });
+});
+
+describe("the operator role", () => {
+  test("gets policies within IAM's size limit that cover existing queues", () => {
+    const template = resolveTemplate(buildBroker({ operatorsRoleArn }));
+    const policy = template.identityPolicy("operators");
+    expect(existing.every(({ arn }) => allows(policy, "sqs:SendMessage", arn))).toBe(true);
+    expect(allows(policy, "sqs:SendMessage", own.queueArn("unrelated"))).toBe(false);
+    for (const { properties } of template.ofType("AWS::IAM::ManagedPolicy"))
+      expect(JSON.stringify(properties.PolicyDocument).length).toBeLessThan(6_144);
+  });
+
+  test.each([
+    [{ operatorsRoleArn: `arn:aws:iam::${euAccount}:role/operators` }, /not in the account/],
+    [
+      { operatorsRoleArn: own.roleArn("aws-reserved/sso.amazonaws.com/operators") },
+      /permission set/,
+    ],
+    [{ operatorsRoleArn, attachRolePolicies: false }, /^$/],
+  ])("is left unchanged with %j", (deployment, warning) => {
+    const broker = buildBroker(deployment);
+    const policy = resolveTemplate(broker).named(
+      "AWS::IAM::ManagedPolicy",
+      "ManagedPolicyName",
+      "spanmq-net-us-operators",
+    );
+    expect(policy.properties.Roles).toBeUndefined();
+    expect(listWarnings(broker)).toMatch(warning);
+  });
+
+  test("must be one IAM role", () => {
+    expect(() => buildBroker({ operatorsRoleArn: "operators" })).toThrow("ARN of an IAM role");
+    expect(() =>
+      buildBroker({ operatorsRoleArn }, { operatorsRoleArn: own.roleArn("other") }),
+    ).toThrow("different roles");
+  });
+});
+
+test.each([false, true])(
+  "control's access to other topics with restrictUnsubscribe %s",
+  (restrictUnsubscribe) => {
+    const policy = resolveTemplate(buildBroker({ restrictUnsubscribe })).identityPolicy(
+      own.controlRole,
+    );
+    expect(allows(policy, "sns:SetSubscriptionAttributes", own.topicArn("other"))).toBe(false);
+    expect(allows(policy, "sns:Unsubscribe", own.topicArn("other"))).toBe(!restrictUnsubscribe);
+  },
+);
+
+function buildBroker(
+  deployment: DeploymentSettings = {},
+  options?: BrokerStackOptions,
+): BrokerStack {
+  return buildTestStack(
+    { network: "net", deployment, brokers: { us: { ...location, queues: existing } } },
+    "us",
+    options,
+  );
+}
+
+function allows(policy: readonly Statement[], action: string, resource: string): boolean {
+  const request = { caller: { role: operatorsRoleArn }, action, resource, owner: usAccount };
+  return evaluateRequest(request, policy, []) === "allowed";
+}
+
+function listWarnings(stack: Stack): string {
+  const metadata = stack.node.findAll().flatMap(({ node }) => node.metadata);
+  return metadata
+    .filter(({ type }) => type === "aws:cdk:warning")
+    .map(({ data }) => data)
+    .join("\n");
+}

@@ -1,0 +1,12 @@
+const denials = new Set<string>();
+
+export function reportDenial(description: string): void {
+  denials.add(description);
+}
+
+/** Returns and forgets the denials so far. A test that expects a denial must take it. */
+export function takeDenials(): string[] {
+  const taken = [...denials];
+  denials.clear();
+  return taken;
+}

@@ -1,0 +1,117 @@
+import { accountId } from "../../../local/template/resource-type.ts";
+import type { Request } from "../template/policy.ts";
+
+export interface SdkCall {
+  /** The IAM prefix, such as `sqs`. */
+  readonly service: string;
+  readonly operation: string;
+  readonly region: string;
+  // biome-ignore lint/suspicious/noExplicitAny: the input of any SDK command
+  readonly input: any;
+}
+
+/** One permission that a call needs. */
+export type Access = Pick<Request, "action" | "resource" | "context">;
+export type Tags = Readonly<Record<string, string>>;
+
+/** The partition key is `pk` in the state table, and `claim` in the audit table. */
+type Item = Partial<Record<"pk" | "claim", { readonly S?: string }>>;
+
+const taggingActions: Readonly<Record<string, string>> = {
+  CreateQueue: "sqs:TagQueue",
+  CreateTopic: "sns:TagResource",
+  PutParameter: "ssm:AddTagsToResource",
+};
+const accountWideOperations = [
+  "ListQueues",
+  "ListTopics",
+  "ListEventSourceMappings",
+  "GetAccountSettings",
+];
+
+/** Translates an SDK call to the permissions that AWS checks. Throws if it cannot. */
+export function listAccesses(call: SdkCall): Access[] {
+  const { service, operation, input } = call;
+  if (service === "dynamodb") return listTableAccesses(call);
+  if (operation === "GetCallerIdentity") return [];
+  // SQS and SNS authorise a batch as the single action.
+  const name = operation === "Invoke" ? "InvokeFunction" : operation.replace(/Batch$/, "");
+  const tags = readTags(input.tags ?? input.Tags);
+  const tagKeys: string[] = input.TagKeys ?? Object.keys(tags);
+  const access = {
+    action: `${service}:${name}`,
+    resource: getResourceArn(call),
+    context: { ...toTagContext("RequestTag", tags), "aws:TagKeys": tagKeys },
+  };
+  const tagging = tagKeys.length > 0 && taggingActions[operation];
+  return tagging ? [access, { ...access, action: tagging }] : [access];
+}
+
+export function getResourceArn(call: SdkCall): string {
+  if (accountWideOperations.includes(call.operation)) return "*";
+  const name = findResourceName(call);
+  if (name) return toArn(call, name);
+  throw new Error(`Add ${call.service}:${call.operation} to test/support/iam/requests.ts.`);
+}
+
+/** Accepts both of the formats that AWS uses for tags. */
+export function readTags(tags: Tags | { Key: string; Value: string }[] = {}): Tags {
+  return Array.isArray(tags)
+    ? Object.fromEntries(tags.map(({ Key, Value }) => [Key, Value]))
+    : tags;
+}
+
+export function toTagContext(kind: "RequestTag" | "ResourceTag", tags: Tags = {}): Tags {
+  return Object.fromEntries(
+    Object.entries(tags).map(([key, value]) => [`aws:${kind}/${key}`, value]),
+  );
+}
+
+function findResourceName({ service, input }: SdkCall): string | undefined {
+  switch (service) {
+    case "sqs":
+      return input.QueueName ?? input.QueueUrl?.split("/").at(-1);
+    case "sns":
+      // SNS authorises a call about a subscription against its topic.
+      return (
+        input.TopicArn ??
+        input.ResourceArn ??
+        input.Name ??
+        input.SubscriptionArn?.split(":", 6).join(":")
+      );
+    case "ssm":
+      return `parameter${input.Name}`;
+    case "lambda":
+      if (input.UUID) return `event-source-mapping:${input.UUID}`;
+      return input.FunctionName?.replace(/^(?!arn:)/, "function:");
+    default:
+      return input.RoleArn ?? input.SecretId;
+  }
+}
+
+function listTableAccesses(call: SdkCall): Access[] {
+  const { operation, input } = call;
+  return Object.entries(input.RequestItems ?? { [input.TableName]: input }).map(
+    ([table, request]) => ({
+      action: `dynamodb:${operation}`,
+      resource: toArn(call, table.startsWith("arn:") ? table : `table/${table}`),
+      context: {
+        "dynamodb:LeadingKeys": listItems(request).flatMap(
+          (item) => (item?.pk ?? item?.claim)?.S ?? [],
+        ),
+      },
+    }),
+  );
+}
+
+function listItems(request: SdkCall["input"]): (Item | undefined)[] {
+  if (Array.isArray(request))
+    return request.map((write) => write.PutRequest?.Item ?? write.DeleteRequest.Key);
+  const placeholder = /=\s*(:\w+)/.exec(request.KeyConditionExpression ?? "")?.[1];
+  if (placeholder) return [{ pk: request.ExpressionAttributeValues[placeholder] }];
+  return request.Keys ?? [request.Key ?? request.Item];
+}
+
+function toArn({ service, region }: SdkCall, name: string): string {
+  return name.startsWith("arn:") ? name : `arn:aws:${service}:${region}:${accountId}:${name}`;
+}

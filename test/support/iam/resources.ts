@@ -1,0 +1,118 @@
+import type { ResolvedTemplate } from "../template/deployed.ts";
+import { type Caller, evaluateRequest, type Statement } from "../template/policy.ts";
+import {
+  type Access,
+  getResourceArn,
+  readTags,
+  type SdkCall,
+  type Tags,
+  toTagContext,
+} from "./requests.ts";
+
+export interface Principal {
+  readonly caller: Caller;
+  readonly statements: readonly Statement[];
+}
+
+/** The properties of a resource that affect authorisation. */
+interface Resource {
+  policy: readonly Statement[];
+  tags: Tags;
+  keyArn?: string | undefined;
+  /** For an event source mapping, the function that it invokes. */
+  functionArn?: string | undefined;
+  isDeleted?: boolean;
+}
+
+const encryptActions = ["kms:GenerateDataKey", "kms:Decrypt"];
+
+/** Tracks the policies, tags and keys of resources, and decides who may access them. */
+export class ResourceRegistry {
+  readonly #resources = new Map<string, Resource>();
+  #decisions = new WeakMap<Principal, Map<string, readonly string[]>>();
+
+  has(arn: string): boolean {
+    return this.#resources.get(arn)?.isDeleted === false;
+  }
+
+  addTemplate(template: ResolvedTemplate): void {
+    for (const { arn, properties } of template.resources)
+      this.#update(arn, {
+        policy: template.resourcePolicy(arn),
+        tags: readTags(properties.Tags),
+        keyArn: properties.KmsMasterKeyId ?? properties.SSESpecification?.KMSMasterKeyId,
+        isDeleted: false,
+      });
+  }
+
+  addMapping(arn: string, functionArn: string | undefined): void {
+    if (this.#resources.get(arn)?.functionArn !== functionArn) this.#update(arn, { functionArn });
+  }
+
+  /** Applies a call that creates, changes or deletes a queue or topic. Ignores other calls. */
+  applyCall(call: SdkCall): void {
+    const verb = /^(Create|Delete|Tag|Untag|Set)(Queue|Topic|Resource)/.exec(call.operation)?.[1];
+    if (!verb) return;
+    const { Attributes = {}, TagKeys = [], Tags, tags = Tags } = call.input;
+    const arn = getResourceArn(call);
+    if (verb === "Create") {
+      if (this.has(arn)) return;
+      this.#resources.delete(arn);
+    }
+    const allTags = Object.entries({ ...this.#resources.get(arn)?.tags, ...readTags(tags) });
+    // A deleted resource keeps its tags, so a repeated deletion is decided like the first.
+    this.#update(arn, {
+      isDeleted: verb === "Delete",
+      tags: Object.fromEntries(allTags.filter(([key]) => !TagKeys.includes(key))),
+      ...("Policy" in Attributes && {
+        policy: JSON.parse(Attributes.Policy || "{}").Statement ?? [],
+      }),
+      ...("KmsMasterKeyId" in Attributes && { keyArn: Attributes.KmsMasterKeyId }),
+    });
+  }
+
+  /** Describes each permission that the principal lacks. Remembers it until a resource changes. */
+  listDenials(principal: Principal, access: Access): readonly string[] {
+    const decisions = this.#decisions.get(principal) ?? new Map<string, readonly string[]>();
+    const key = JSON.stringify(access);
+    const denials = decisions.get(key) ?? this.#evaluate(principal, access);
+    this.#decisions.set(principal, decisions.set(key, denials));
+    return denials;
+  }
+
+  #evaluate({ caller, statements }: Principal, access: Access): string[] {
+    const { policy = [], tags, keyArn, functionArn } = this.#resources.get(access.resource) ?? {};
+    const name = "role" in caller ? caller.role : caller.service;
+    const account = name.split(":")[4] ?? "";
+    const context = {
+      ...access.context,
+      ...toTagContext("ResourceTag", tags),
+      ...(functionArn && { "lambda:FunctionArn": functionArn }),
+    };
+    const requests = [{ ...access, owner: access.resource.split(":")[4] ?? account }];
+    // A key's policy is its owner's job, so only the caller's own policy is checked.
+    if (keyArn && "role" in caller)
+      for (const action of listKeyActions(access.action))
+        requests.push({ action, resource: keyArn, owner: account });
+    const rows = access.context?.["dynamodb:LeadingKeys"];
+    return requests
+      .filter(
+        (request) =>
+          evaluateRequest({ ...request, caller, context }, statements, policy) !== "allowed",
+      )
+      .map(
+        ({ action, resource }) =>
+          `${name} may not ${action} on ${resource}${rows ? ` (${rows})` : ""}`,
+      );
+  }
+
+  #update(arn: string, changes: Partial<Resource>): void {
+    this.#resources.set(arn, { policy: [], tags: {}, ...this.#resources.get(arn), ...changes });
+    this.#decisions = new WeakMap();
+  }
+}
+
+function listKeyActions(action: string): readonly string[] {
+  if (action === "sqs:SendMessage" || action === "sns:Publish") return encryptActions;
+  return /^sqs:ReceiveMessage|^dynamodb:(Query|Scan|\w+Item)$/.test(action) ? ["kms:Decrypt"] : [];
+}
