@@ -29,6 +29,7 @@ import type {
   Listing,
   NetworkStatus,
 } from "./types/status.ts";
+import type { FlowExplanation, WhyRequest } from "./types/why.ts";
 
 export interface StatusOptions extends BrokerFilter {
   /** How many queues to measure per broker. Known backlogs come first. @default 100 */
@@ -58,6 +59,8 @@ export interface Admin {
   status(options?: StatusOptions): Promise<NetworkStatus>;
   /** Checks the deployment and times a test message over each link. Touches no user messages. */
   doctor(options?: DoctorOptions): Promise<DoctorReport>;
+  /** Explains why a destination's messages do or do not flow, and what to change. */
+  why(request: WhyRequest): Promise<FlowExplanation>;
   /** Reads depths and consumers only for the requested page. */
   listDestinations(query?: DestinationQuery): Promise<DestinationPage>;
   /** Lists the remote consumers of one destination that each broker knows about. */

@@ -23,6 +23,7 @@ import {
 } from "./shared/network.ts";
 import { purgeQueue } from "./shared/queues.ts";
 import { readStatus } from "./status/status.ts";
+import { explainLiveFlow } from "./why/why.ts";
 
 /**
  * Opens the admin API of a deployed or local network.
@@ -42,6 +43,7 @@ export function createAdmin(network: AdminNetwork): Admin {
     brokers: network.brokers,
     status: (options) => readStatus(network, options),
     doctor: (options) => runDoctor(network, options),
+    why: (request) => explainLiveFlow(network, request),
     listDestinations: (query) => listDestinations(network, query),
     listDemand: (query) => listDemand(network, query),
     listConsumers: (query) => listConsumers(network, query),

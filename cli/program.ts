@@ -8,6 +8,7 @@ import { addDoctorCommand } from "./admin/doctor.ts";
 import { addLinkCommand } from "./admin/link.ts";
 import { addMessageCommands } from "./admin/messages.ts";
 import { addStatusCommand } from "./admin/status.ts";
+import { addWhyCommand } from "./admin/why.ts";
 import { addBridgeCommand } from "./commands/bridge.ts";
 import { addCheckCommand } from "./commands/check.ts";
 import { addDemoCommand } from "./commands/demo.ts";
@@ -66,6 +67,7 @@ function createProgram(): Command {
   addSendCommand(program);
   addReceiveCommand(program);
   addStatusCommand(program);
+  addWhyCommand(program);
   addDoctorCommand(program);
   addDestinationsCommand(program);
   addConsumerCommands(program);

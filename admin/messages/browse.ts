@@ -41,7 +41,7 @@ export async function browse(
   return messages.sort((a, b) => a.timestamp - b.timestamp).slice(0, limit);
 }
 
-function checkBrowsable({ broker, destination, receiveLimit }: FoundQueue): void {
+export function checkBrowsable({ broker, destination, receiveLimit }: FoundQueue): void {
   if (receiveLimit === undefined) return;
   if (receiveLimit >= minReceiveLimit && !hasSqsRedrive(broker.config, destination)) return;
   throw new SpanMqError(

@@ -162,7 +162,7 @@ function checkBacklog(
     return undefined;
   return toWarning(
     `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where it has no consumer.`,
-    ["consumers", destination],
+    ["why", destination, "--from", broker],
   );
 }
 

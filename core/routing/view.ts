@@ -97,6 +97,8 @@ export interface DestinationView {
     /** The names of a virtual topic's existing consumer queues. */
     readonly consumerQueues: readonly string[];
   };
+  /** For logs only: links that would be candidates if they were running. */
+  readonly outages?: readonly { readonly link: LinkId; readonly outage: "stopped" | "failing" }[];
   /** When a new topic's subscriptions take effect (epoch ms). Earlier messages are retried. */
   readonly readyAt: number;
   /** When the view last changed (epoch ms). A change takes effect once cached copies expire. */

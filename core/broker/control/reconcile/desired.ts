@@ -84,7 +84,12 @@ export function computeDesiredState(
     destination.kind === "topic"
       ? planTopicRouting(snapshot, consumers, demand, virtual?.view !== undefined, now)
       : planQueueRouting(snapshot, live, demand);
-  const view = routing.view && { ...routing.view, ...(virtual?.view && { virtual: virtual.view }) };
+  const outages = listOutages(snapshot, demand);
+  const view = routing.view && {
+    ...routing.view,
+    ...(virtual?.view && { virtual: virtual.view }),
+    ...(outages.length > 0 && { outages }),
+  };
   return { shouldCreate, publish, ...routing, view };
 }
 
@@ -138,6 +143,25 @@ function planTopicRouting(
       ...(filtered.length > 0 && { choosy: filtered }),
     },
   };
+}
+
+/** Lists the links that lack demand only because they are down, so that dispatch can log that. */
+function listOutages(
+  snapshot: DestinationSnapshot,
+  demand: DemandByLink,
+): NonNullable<DestinationView["outages"]> {
+  return snapshot.links.flatMap((state) => {
+    const { connector, stopped, peerUnavailable, closed } = state;
+    const { link, from, removed } = connector;
+    if (!(stopped || peerUnavailable) || closed || removed || demand.has(link)) return [];
+    const running = toLinkSource(
+      snapshot,
+      { ...state, stopped: false, peerUnavailable: false },
+      "all",
+    );
+    if (computeLinkDemand(from, snapshot.destination, [running]).size === 0) return [];
+    return [{ link, outage: stopped ? "stopped" : "failing" } as const];
+  });
 }
 
 function getStoppedLinks({ links }: DestinationSnapshot): ReadonlySet<LinkId> {
@@ -202,7 +226,7 @@ function computePublishedDemand(
 /** "all" includes wildcards that match the destination. "exact" does not. */
 type Matching = "all" | "exact";
 
-function listLinkSources(snapshot: DestinationSnapshot, matching: Matching): LinkSource[] {
+export function listLinkSources(snapshot: DestinationSnapshot, matching: Matching): LinkSource[] {
   return snapshot.links.map((link) => toLinkSource(snapshot, link, matching));
 }
 

@@ -37,6 +37,7 @@ function toCanonicalJson(content: ViewContent): string {
     content.subscribers,
     content.choosy,
     content.virtual,
+    content.outages,
     content.readyAt,
     content.candidates
       .map((candidate) => JSON.stringify(Object.entries(candidate).toSorted()))

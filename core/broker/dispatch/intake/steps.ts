@@ -1,5 +1,6 @@
 import type { DeliverySendResult } from "../../../delivery/progress.ts";
 import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
+import type { FlowCause } from "../../../explain/cause.ts";
 import { groupBy } from "../../../group-by.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import { countOverflow } from "../../../message/encode/attribute-layout.ts";
@@ -46,6 +47,8 @@ export interface Step {
   readonly seconds?: number;
   /** For a message that no consumer got: the selectors that could not be evaluated on it. */
   readonly failing?: readonly string[];
+  /** For a message that waits or that no consumer gets: why, and what to change. */
+  readonly causes?: readonly FlowCause[];
   /** How many attributes did not fit beside the SpanMQ header attribute and travel inside it. */
   readonly attributeOverflow?: number;
   /** The error text. */
@@ -169,13 +172,14 @@ function toPlanStep({
   plan,
   message,
   failing,
-}: Pick<PlannedMessage, "plan" | "message" | "failing">): Step {
+  causes,
+}: Pick<PlannedMessage, "plan" | "message" | "failing" | "causes">): Step {
   const { reason } = plan;
-  const selectorFields = failing && { failing };
+  const diagnosis = { ...(failing && { failing }), ...(causes && { causes }) };
   const destination = toDestinationKey(message.destination);
   switch (plan.plan) {
     case "drop":
-      return { verdict: "dropped", reason, destination, ...selectorFields };
+      return { verdict: "dropped", reason, destination, ...diagnosis };
     case "later": // It cannot be routed yet, for example because its destination is being created.
       return { verdict: "given-back", reason, destination };
     default: {
@@ -191,7 +195,7 @@ function toPlanStep({
         destination,
         target,
         why,
-        ...selectorFields,
+        ...diagnosis,
         ...(overflow > 0 && { attributeOverflow: overflow }),
       };
     }

@@ -8,6 +8,7 @@ import { minBacklogWaitMs } from "../../backlog/check-events.ts";
 import { type BacklogPorts, getBacklogKey } from "../../backlog/queues.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { readBlockers } from "./blockers.ts";
+import { attachDiagnosis } from "./diagnosis.ts";
 import type { PlanPorts } from "./planner.ts";
 import {
   acquireRateSlots,
@@ -60,7 +61,11 @@ export async function planFeedRoutes(
   const planned = messages.flatMap((routable) =>
     planMessage(routable).map((plan) => ({ ...routable, plan })),
   );
-  return applyTopicRateLimits(ports, planned, getPolicy, now);
+  const limited = await applyTopicRateLimits(ports, planned, getPolicy, now);
+  // A drop from the feed needs no explanation, because SNS serves the other subscribers.
+  return limited.map((entry) =>
+    entry.plan.plan === "park" ? attachDiagnosis({ config, views, openBreakers }, entry) : entry,
+  );
 }
 
 /**

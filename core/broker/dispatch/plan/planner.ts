@@ -19,7 +19,7 @@ import { evaluateAdmission } from "../../../routing/admission.ts";
 import { isBridgeEcho, withoutReturnLinks } from "../../../routing/bridged.ts";
 import { withExpiryCheck } from "../../../routing/expiry.ts";
 import { type FifoBlockers, planFifoRoute } from "../../../routing/fifo.ts";
-import type { Plan, Reason } from "../../../routing/plan.ts";
+import type { Plan } from "../../../routing/plan.ts";
 import { getReplayWindow } from "../../../routing/replay.ts";
 import {
   listReachable,
@@ -27,7 +27,7 @@ import {
   routeAroundOpenBreakers,
   routeTopic,
 } from "../../../routing/route.ts";
-import { filterViewForMessage, findFailingSelectors } from "../../../routing/selector-match.ts";
+import { filterViewForMessage } from "../../../routing/selector-match.ts";
 import type { Candidate, DestinationView } from "../../../routing/view.ts";
 import { isDeclaredOrCreatable } from "../../auto-create.ts";
 import type { BacklogPorts } from "../../backlog/queues.ts";
@@ -36,6 +36,7 @@ import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { balanceGroup, balanceLoad } from "./balance.ts";
 import { readBlockers } from "./blockers.ts";
 import { type CapacityLookup, loadCapacity } from "./capacity.ts";
+import { attachDiagnosis } from "./diagnosis.ts";
 import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
@@ -83,7 +84,7 @@ export async function planRoutes(
   const context = await loadContext(ports, messages, broker, now);
   const groupOwners = await loadGroupOwners(ports, context, messages);
   const planned = await planWithinLimits({ ...context, groupOwners }, messages);
-  return planned.map((entry) => attachFailingSelectors(context, entry));
+  return planned.map((entry) => attachDiagnosis(context, entry));
 }
 
 /** Splits a message for a composite destination into one message per part. */
@@ -292,23 +293,4 @@ async function reserveLinkSlots(
   const overPrefetch = prefetch.reserve(planned);
   const overRate = await rates.reserve(planned.filter((entry) => !overPrefetch.has(entry)));
   return new Set([...overPrefetch, ...overRate]);
-}
-
-const noRecipientReasons: readonly Reason[] = [
-  "no-consumer",
-  "already-visited",
-  "ttl-spent", // The message has reached its hop limit.
-  "no-subscriber",
-  "crossed-in-vain", // A forwarded topic message matched no subscriber here.
-];
-
-/** If no consumer gets the message, notes for the log which selectors could not be evaluated. */
-function attachFailingSelectors(
-  { views }: PlanningContext,
-  planned: PlannedMessage,
-): PlannedMessage {
-  if (!noRecipientReasons.includes(planned.plan.reason)) return planned;
-  const view = views.get(toDestinationKey(planned.message.destination));
-  const failing = view ? findFailingSelectors(planned.message, view) : [];
-  return failing.length > 0 ? { ...planned, failing } : planned;
 }

@@ -1,5 +1,6 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import type { Delivery, DeliveryResult } from "../../../delivery/deliver.ts";
+import type { FlowCause } from "../../../explain/cause.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { ConsumerReport } from "../../../message/dead-letter.ts";
 import type { Message } from "../../../message/message.ts";
@@ -30,6 +31,8 @@ export interface PlannedMessage extends RoutableMessage {
   readonly plan: Plan;
   /** For a message that no consumer gets: the selectors that could not be evaluated on it. */
   readonly failing?: readonly string[];
+  /** For a message that waits or that no consumer gets: why, and what to change. */
+  readonly causes?: readonly FlowCause[];
 }
 
 /** A planned message with the key under which it is claimed in the audit table. */

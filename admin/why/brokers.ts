@@ -1,0 +1,125 @@
+import { isDeclaredOrCreatable } from "../../core/broker/auto-create.ts";
+import type { NetworkConnector } from "../../core/config/broker-config.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import { isFifo } from "../../core/destination/fifo.ts";
+import { findRules, mayWithhold } from "../../core/destination/virtual.ts";
+import { createBlocker, createNote, type FlowCause } from "../../core/explain/cause.ts";
+import type { FlowQuestion } from "../../core/explain/facts.ts";
+import type { BrokerId } from "../../core/ids.ts";
+import { findExclusiveOwner } from "../../core/ownership/exclusive.ts";
+import { resolvePolicy } from "../../core/policy/policy.ts";
+import { groupByPriority } from "../../core/routing/ranking.ts";
+import { filterViewForMessage } from "../../core/routing/selector-match.ts";
+
+/** Checks that a broker on the path can hold the destination, and does not divert its messages. */
+export function explainBroker({ brokers, message }: FlowQuestion, broker: BrokerId): FlowCause[] {
+  const { destination } = message;
+  const key = toDestinationKey(destination);
+  const facts = brokers.get(broker);
+  if (!facts)
+    return [
+      createBlocker(
+        "broker-unreachable",
+        broker,
+        `Broker ${broker} could not be read, so its consumers and links are unknown.`,
+        "Check your credentials, and that the broker is deployed.",
+        ["status", "--broker", broker],
+      ),
+    ];
+  const { config, view } = facts;
+  if (!view && !isDeclaredOrCreatable(config, destination))
+    return [
+      createBlocker(
+        "not-creatable",
+        broker,
+        `${key} does not exist at ${broker}, which may not create it.`,
+        `Add it to "${destination.kind}s" of broker ${broker}` +
+          `${isFifo(destination) ? "" : ", or to its autoCreateDestinations"}.`,
+      ),
+    ];
+  const composites = findRules(config, destination).filter((rule) => rule.type === "composite");
+  const targets = [
+    ...composites.flatMap(({ forwardTo }) => forwardTo.map((target) => target.destination)),
+    ...(view?.virtual?.consumerQueues ?? []).map((name) => `queue://${name}`),
+  ];
+  if (targets[0] === undefined) return [];
+  const isForwardOnly =
+    mayWithhold(config, destination) && !composites.some((rule) => rule.sendWhenNotMatched);
+  const servesTargets = facts.consumers.some(({ group }) => group.group.startsWith("composite "));
+  return [
+    (isForwardOnly && !servesTargets ? createBlocker : createNote)(
+      "virtual-destination",
+      broker,
+      `At ${broker}, ${key} is a virtual destination that delivers ` +
+        `${isForwardOnly ? "only " : ""}to ${targets.join(", ")}.`,
+      "Ask about a target. Its consumers attract messages from other brokers only with " +
+        "useVirtualDestSubs.",
+      ["why", targets[0], "--from", broker],
+    ),
+  ];
+}
+
+/** Reports other consumers of a queue that the sending broker prefers to this link. */
+export function explainRanking(
+  { brokers, message, connectors }: FlowQuestion,
+  connector: NetworkConnector,
+  visited: readonly BrokerId[],
+): FlowCause[] {
+  const { from, to, link } = connector;
+  const facts = brokers.get(from);
+  if (!facts?.view || message.destination.kind !== "queue") return [];
+  const policy = resolvePolicy(facts.config.destinationPolicies ?? [], message.destination);
+  const backwards = connectors.filter((each) => visited.includes(each.to)).map((each) => each.link);
+  const candidates = filterViewForMessage(message, facts.view).candidates.filter(
+    (candidate) => candidate.to !== "link" || !backwards.includes(candidate.link),
+  );
+  const own = candidates.filter((candidate) => candidate.to === "link" && candidate.link === link);
+  const owner = findExclusiveOwner(candidates, policy.allConsumersExclusiveByDefault);
+  const [preferred = []] = owner ? [[owner]] : groupByPriority(candidates, policy);
+  if (own.length === 0 || own.some((candidate) => preferred.includes(candidate))) return [];
+  const command = ["consumers", toDestinationKey(message.destination)];
+  return [
+    owner
+      ? createBlocker(
+          "outranked",
+          connector,
+          `Broker ${from} gives every message to an exclusive consumer, and none to ${to}.`,
+          "Close that consumer, or stop using exclusive consumers on this queue.",
+          command,
+        )
+      : createNote(
+          "outranked",
+          connector,
+          `Broker ${from} prefers other consumers, and sends to ${to} only what they cannot take.`,
+          "To share messages, use equal priorities, without decreaseNetworkConsumerPriority " +
+            "or strictOrderDispatch.",
+          command,
+        ),
+  ];
+}
+
+/** Checks that the stored routing tables already lead to a broker that the rules allow. */
+export function explainPendingRoute(
+  { from, brokers, connectors }: FlowQuestion,
+  to: BrokerId,
+): FlowCause[] {
+  function isRouted({ from: sender, link }: NetworkConnector): boolean {
+    const view = brokers.get(sender)?.view;
+    // A destination without a routing table gets one with its first message.
+    return !view || view.candidates.some((each) => each.to === "link" && each.link === link);
+  }
+  const reached = new Set([from]);
+  for (const broker of reached)
+    for (const connector of connectors)
+      if (connector.from === broker && isRouted(connector)) reached.add(connector.to);
+  if (reached.has(to)) return [];
+  return [
+    createBlocker(
+      "route-pending",
+      from,
+      `The settings allow a route to ${to}, but the brokers have not set it up yet.`,
+      "Try again in a minute. If this lasts, read the logs of the brokers' control functions.",
+      ["link", "list"],
+    ),
+  ];
+}

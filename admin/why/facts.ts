@@ -1,0 +1,101 @@
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { listLinkSources } from "../../core/broker/control/reconcile/desired.ts";
+import { readSnapshot } from "../../core/broker/control/shared/snapshot.ts";
+import { readVirtualState } from "../../core/broker/control/virtual/state.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
+import { computeLocalDemand } from "../../core/demand/publish.ts";
+import { computeVirtualDemand } from "../../core/demand/virtual.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
+import { listDeclaredNames } from "../../core/explain/consumers.ts";
+import type { BrokerFacts, ConsumerFacts, LinkFacts } from "../../core/explain/facts.ts";
+import type { LinkId } from "../../core/ids.ts";
+import { isStopped } from "../../core/link/link.ts";
+import { isLive, isSubscribed } from "../../core/presence/connection.ts";
+import { buildDeclaredPresence } from "../../core/presence/consumers.ts";
+import type { PresenceRecord } from "../../core/presence/presence.ts";
+import { readConnections, readConsumers } from "../destinations/consumers.ts";
+import { readDestinations } from "../destinations/list.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { readQueue } from "../shared/queues.ts";
+
+/** Reads the same state from which the broker's control function computes its routes. */
+export async function readFacts(
+  broker: AdminBroker,
+  destination: Destination,
+): Promise<BrokerFacts> {
+  const { stateStore, record, config } = broker;
+  const now = Date.now();
+  const [snapshot, virtual, names] = await Promise.all([
+    readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
+    readVirtualState(stateStore, config, destination, now),
+    readNames(broker),
+  ]);
+  const isActive = destination.kind === "topic" ? isSubscribed : isLive;
+  const consumers = [...snapshot.exactPresence, ...snapshot.patternPresence]
+    .filter((presence) => isActive(presence, now))
+    .flatMap((presence) => toConsumerFacts(config, presence, now));
+  for (const group of virtual ? computeVirtualDemand(config.broker, virtual.consumers, now) : [])
+    consumers.push({ destination, group });
+
+  const sources = listLinkSources(snapshot, "all");
+  const links = new Map<LinkId, LinkFacts>();
+  for (const [index, { connector, stopped, peerUnavailable }] of snapshot.links.entries()) {
+    const isFailing = peerUnavailable || record.breakers?.includes(connector.link);
+    links.set(connector.link, {
+      opensSince: sources[index]?.opensSince,
+      ...((stopped || isFailing) && { outage: stopped ? "stopped" : "failing" }),
+    });
+  }
+  const view = snapshot.view?.value;
+  const depth = view && (await readDepth(broker, destination));
+  return { config, consumers, links, names, view, depth };
+}
+
+/** Describes a broker as it would be just after its first deployment. */
+export function deriveFacts(config: BrokerConfig, destination: Destination): BrokerFacts {
+  const stopped = listOutgoingConnectors(config).filter((each) => isStopped(undefined, each));
+  return {
+    config,
+    consumers: buildDeclaredPresence(config.consumers)
+      .filter((presence) => presence.destination === toDestinationKey(destination))
+      .flatMap((presence) => toConsumerFacts(config, presence, 0)),
+    links: new Map(stopped.map(({ link }) => [link, { outage: "stopped" }])),
+    names: listDeclaredNames(config),
+  };
+}
+
+function toConsumerFacts(
+  { broker }: BrokerConfig,
+  presence: PresenceRecord,
+  now: number,
+): ConsumerFacts[] {
+  return computeLocalDemand(broker, [presence], now).map((group) => ({
+    destination: toDestination(presence.destination),
+    group,
+    sharesQueue: presence.ownQueue === undefined,
+  }));
+}
+
+async function readNames(broker: AdminBroker): Promise<NonNullable<BrokerFacts["names"]>> {
+  const [destinations, consumers] = await Promise.all([
+    readDestinations(broker),
+    readConnections(broker).then((connections) => readConsumers(broker, connections)),
+  ]);
+  const consumed = new Set(consumers.map(({ destination }) => destination));
+  return new Map(destinations.map(({ key }) => [key, consumed.has(key)]));
+}
+
+/** The depth only adds hints, so a queue that cannot be read does not fail the explanation. */
+async function readDepth(
+  broker: AdminBroker,
+  destination: Destination,
+): Promise<BrokerFacts["depth"]> {
+  if (destination.kind !== "queue") return undefined;
+  const queue = broker.addresses.queueOf({ to: "queue", destination });
+  return (await readQueue(broker, queue).catch(() => undefined))?.depth;
+}

@@ -1,0 +1,141 @@
+import { getConnectorFilter } from "../../core/config/connector-filter.ts";
+import {
+  countBlockers,
+  createBlocker,
+  type FlowCause,
+  withoutRepeats,
+} from "../../core/explain/cause.ts";
+import {
+  explainNoConsumer,
+  explainPoller,
+  explainSimilarNames,
+} from "../../core/explain/consumers.ts";
+import { explainDemand, explainSelectors } from "../../core/explain/demand.ts";
+import { assumeConsumer, type FlowQuestion, type Path } from "../../core/explain/facts.ts";
+import { explainForwarding } from "../../core/explain/forwarding.ts";
+import { listPaths } from "../../core/explain/paths.ts";
+import type { BrokerId } from "../../core/ids.ts";
+import { countHopsBetween } from "../../core/routing/hops.ts";
+import type { FlowExplanation, FlowRoute } from "../types/why.ts";
+import { explainBroker, explainPendingRoute, explainRanking } from "./brokers.ts";
+
+export interface RouteQuestion extends FlowQuestion {
+  readonly basis: FlowExplanation["basis"];
+  readonly to: BrokerId | undefined;
+  /** Every broker of the network, including those that could not be read. */
+  readonly brokerIds: readonly BrokerId[];
+}
+
+const pathsPerBrokerAndLength = 16;
+
+/** Explains the route to the requested broker, or to each broker that may want the message. */
+export function explainRoutes(question: RouteQuestion): FlowRoute[] {
+  const { from, to, brokers, brokerIds } = question;
+  if (!brokers.has(from)) return [toRoute(to ?? from, [], explainBroker(question, from))];
+  const paths = listPaths(question, pathsPerBrokerAndLength);
+  const targets = to ? [to] : brokerIds.filter((id) => mayWantMessage(question, id));
+  if (targets.length > 0)
+    return targets.map((target) => explainRoute(question, target, paths.get(target) ?? []));
+  return [
+    toRoute(from, [from], [...explainBroker(question, from), ...explainNoConsumer(question)]),
+  ];
+}
+
+function mayWantMessage(question: RouteQuestion, broker: BrokerId): boolean {
+  const { from, basis, brokers, brokerIds, connectors, message } = question;
+  const facts = brokers.get(broker);
+  if (!facts || facts.consumers.length > 0) return true;
+  if (basis === "file") return broker !== from || brokerIds.length === 1;
+  return (
+    broker !== from &&
+    connectors.some(
+      (each) => each.to === broker && getConnectorFilter(each).isStatic(message.destination),
+    )
+  );
+}
+
+function explainRoute(question: RouteQuestion, to: BrokerId, paths: readonly Path[]): FlowRoute {
+  const { from } = question;
+  let best: { path: Path; causes: FlowCause[] } | undefined;
+  for (const path of paths) {
+    const causes = explainPath(question, to, path);
+    if (!best || isEasierToFix({ path, causes }, best)) best = { path, causes };
+    if (countBlockers(causes) === 0) break;
+  }
+  if (!best) {
+    const message = `No links lead from ${from} to ${to}. A link forwards in one direction only.`;
+    const fix = `Add "${from} -> ${to}" to "links".`;
+    return toRoute(to, [], [createBlocker("no-link", from, message, fix)]);
+  }
+  const { path } = best;
+  const causes = [...best.causes, ...explainReceivers(question, to, path)];
+  if (countBlockers(causes) === 0)
+    causes.push(...explainPendingRoute(question, to), ...explainStranded(question, path));
+  return toRoute(to, [from, ...path.map((hop) => hop.to)], causes);
+}
+
+function isEasierToFix<T extends { path: Path; causes: FlowCause[] }>(a: T, b: T): boolean {
+  return (countBlockers(a.causes) - countBlockers(b.causes) || a.path.length - b.path.length) < 0;
+}
+
+function explainPath(question: RouteQuestion, to: BrokerId, path: Path): FlowCause[] {
+  const { from, brokers, message } = question;
+  const known = brokers.get(to)?.consumers ?? [];
+  const consumers = known.length > 0 ? known : [assumeConsumer(to, message.destination)];
+  const stops = [from, ...path.map((hop) => hop.to)];
+  const forwarding = explainForwarding(question, path);
+  // By default a broker creates whatever its links permit, so correcting a filter solves both.
+  const isFiltered = forwarding.some(({ code }) => code === "excluded" || code === "not-included");
+  return withoutRepeats([
+    ...explainDemand(question, path, consumers),
+    ...forwarding,
+    ...stops
+      .flatMap((broker) => explainBroker(question, broker))
+      .filter(({ code }) => !(isFiltered && code === "not-creatable")),
+    ...path.flatMap((hop, index) =>
+      explainRanking(question, hop, [...message.brokerPath, ...stops.slice(0, index)]),
+    ),
+  ]);
+}
+
+/** Checks the consumers at the end of the path. */
+function explainReceivers(question: RouteQuestion, to: BrokerId, path: Path): FlowCause[] {
+  const { brokers, basis, message } = question;
+  const consumers = brokers.get(to)?.consumers;
+  if (!consumers) return [];
+  if (consumers.length > 0) {
+    const acceptsAll = consumers.some(({ sharesQueue }) => sharesQueue);
+    return [
+      ...(acceptsAll ? [] : explainSelectors(question, consumers)),
+      ...explainSimilarNames(question, { onlyUnconsumed: true }),
+    ];
+  }
+  const lastHop = path.at(-1);
+  const isStatic = lastHop && getConnectorFilter(lastHop).isStatic(message.destination);
+  if (basis === "file")
+    return [...explainSimilarNames(question), ...(isStatic ? [] : explainPoller(question, to))];
+  const causes = explainNoConsumer(question, to);
+  if (!isStatic || message.destination.kind !== "queue") return causes;
+  // A static include fills the queue there, whether or not anything reads it.
+  return causes
+    .filter(({ code }) => code !== "undeclared-poller")
+    .map((cause) => ({ ...cause, blocking: false }));
+}
+
+/** New messages can flow while a backlog that came from the other direction stays. */
+function explainStranded(question: RouteQuestion, [hop]: Path): FlowCause[] {
+  const { from, message, brokers, connectors } = question;
+  if (!hop || message.brokerPath.length > 0 || !brokers.get(from)?.depth?.waiting) return [];
+  if (!Number.isFinite(countHopsBetween(connectors, message.destination, hop.to, from))) return [];
+  const returning = { ...question, message: { ...message, brokerPath: [hop.to] } };
+  return explainForwarding(returning, [hop]).map((cause) => ({ ...cause, blocking: false }));
+}
+
+function toRoute(to: BrokerId, path: readonly BrokerId[], causes: readonly FlowCause[]): FlowRoute {
+  return {
+    to,
+    path,
+    flows: countBlockers(causes) === 0,
+    causes: withoutRepeats(causes).sort((a, b) => Number(b.blocking) - Number(a.blocking)),
+  };
+}

@@ -1,0 +1,106 @@
+import { requireOptions } from "../../client/shared/errors.ts";
+import { getBrokerConfig, type Network } from "../../core/config/network.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import type { BrokerFacts } from "../../core/explain/facts.ts";
+import { brokerId } from "../../core/ids.ts";
+import type { Message } from "../../core/message/message.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
+import type { Listing } from "../types/status.ts";
+import type { FlowExplanation, FlowRoute, WhyRequest } from "../types/why.ts";
+import { deriveFacts, readFacts } from "./facts.ts";
+import { buildMessage, peekMessage } from "./message.ts";
+import { explainRoutes, type RouteQuestion } from "./routes.ts";
+
+/** Explains a running network from its brokers' deployed settings, consumers and links. */
+export async function explainLiveFlow(
+  network: AdminNetwork,
+  request: WhyRequest,
+): Promise<FlowExplanation> {
+  requireOptions("why", request);
+  const names = network.brokers.map(({ broker }) => broker);
+  const described = buildMessage(request, names);
+  const facts = await readBrokers(network, {}, async (broker) => [
+    await readFacts(broker, described.destination),
+  ]);
+  const message = request.peek ? await peekMessage(network, request) : described;
+  return explainFlow("live", request, message, facts);
+}
+
+/** Explains how a network would route a destination once deployed. It makes no AWS call. */
+export function explainPlannedFlow(
+  network: Network,
+  request: Omit<WhyRequest, "peek">,
+): FlowExplanation {
+  requireOptions("explainPlannedFlow", request);
+  const ids = network.brokers.map(({ id }) => id);
+  const message = buildMessage(request, ids);
+  const items = ids.map((id) => deriveFacts(getBrokerConfig(network, id), message.destination));
+  return explainFlow("file", request, message, { items, unreachable: [] });
+}
+
+function explainFlow(
+  basis: FlowExplanation["basis"],
+  { from, to, properties, peek = false }: WhyRequest,
+  message: Message,
+  { items, unreachable }: Listing<BrokerFacts>,
+): FlowExplanation {
+  const brokers = new Map(items.map((facts) => [facts.config.broker, facts]));
+  // Brokers can differ during a deployment. A link follows the settings of its sender.
+  const connectors = items.flatMap(({ config }) =>
+    config.connectors.filter(
+      (connector) => config.broker === (brokers.has(connector.from) ? connector.from : from),
+    ),
+  );
+  const question: RouteQuestion = {
+    basis,
+    message,
+    hasProperties: peek || properties !== undefined,
+    from: brokerId(from),
+    to: to === undefined ? undefined : brokerId(to),
+    connectors,
+    brokers,
+    brokerIds: [...brokers.keys(), ...unreachable.map(({ broker }) => brokerId(broker))],
+  };
+  const routes = explainRoutes(question);
+  return {
+    destination: toDestinationKey(message.destination),
+    from,
+    ...(to !== undefined && { to }),
+    basis,
+    flows: routes.every(({ flows }) => flows),
+    summary: summarize(question, routes),
+    routes,
+    unreachable,
+  };
+}
+
+function summarize(
+  { message, from, basis, brokers }: RouteQuestion,
+  routes: readonly FlowRoute[],
+): string {
+  const listTargets = (verdict: ReturnType<typeof getVerdict>): string =>
+    routes
+      .filter((route) => getVerdict(route) === verdict)
+      .map(({ to }) => (to === from ? "a consumer there" : to))
+      .join(", ");
+  const verbs =
+    basis === "file"
+      ? { flows: "would reach", blocked: "would not reach", unknown: "" }
+      : { flows: "reach", blocked: "do not reach", unknown: "could not be traced to" };
+  const clauses = (["flows", "blocked", "unknown"] as const)
+    .filter(listTargets)
+    .map((verdict) => `${verbs[verdict]} ${listTargets(verdict)}`);
+  const sample = message.id ? ` like ${message.id}` : "";
+  const waiting = brokers.get(from)?.depth?.waiting;
+  return (
+    `Messages${sample} for ${toDestinationKey(message.destination)} at ${from} ` +
+    `${clauses.join(", but ")}.${waiting ? ` The queue at ${from} holds ${waiting}.` : ""}`
+  );
+}
+
+/** A broker that the operator cannot read may still be forwarding. */
+export function getVerdict({ flows, causes }: FlowRoute): "flows" | "blocked" | "unknown" {
+  if (flows) return "flows";
+  const isBlocked = causes.some(({ blocking, code }) => blocking && code !== "broker-unreachable");
+  return isBlocked ? "blocked" : "unknown";
+}

@@ -1,0 +1,65 @@
+/** Scripts and log queries depend on these values. docs/why.md describes each of them. */
+export type FlowCauseCode =
+  | "no-link"
+  | "excluded"
+  | "not-included"
+  | "message-ttl"
+  | "consumer-ttl"
+  | "link-stopped"
+  | "link-failing"
+  | "advisories-off"
+  | "demand-ignored"
+  | "selector"
+  | "replay-off"
+  | "replay-delay"
+  | "rate-limit"
+  | "no-consumer"
+  | "undeclared-poller"
+  | "similar-name"
+  | "not-creatable"
+  | "destination-removed"
+  | "virtual-destination"
+  | "outranked"
+  | "route-pending"
+  | "broker-unreachable";
+
+/** Something that stops, delays or diverts messages, and the change that ends it. */
+export interface FlowCause {
+  readonly code: FlowCauseCode;
+  /** False for a note: something that delays messages, or that may affect only some of them. */
+  readonly blocking: boolean;
+  /** The broker at which the cause applies. */
+  readonly broker: string;
+  readonly link?: string;
+  readonly message: string;
+  readonly fix: string;
+  /** The arguments of a `spanmq` command that applies the fix, or shows more. */
+  readonly command?: readonly string[];
+}
+
+/** A broker, or a connector. A connector's causes apply at its sending broker. */
+type Place = string | { readonly from: string; readonly link: string };
+
+export function createBlocker(
+  code: FlowCauseCode,
+  place: Place,
+  message: string,
+  fix: string,
+  command?: readonly string[],
+): FlowCause {
+  const location =
+    typeof place === "string" ? { broker: place } : { broker: place.from, link: place.link };
+  return { code, blocking: true, ...location, message, fix, ...(command && { command }) };
+}
+
+export function createNote(...args: Parameters<typeof createBlocker>): FlowCause {
+  return { ...createBlocker(...args), blocking: false };
+}
+
+export function countBlockers(causes: readonly FlowCause[]): number {
+  return causes.filter(({ blocking }) => blocking).length;
+}
+
+export function withoutRepeats(causes: readonly FlowCause[]): FlowCause[] {
+  return [...new Map(causes.map((cause) => [cause.message, cause])).values()];
+}

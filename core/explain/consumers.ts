@@ -1,0 +1,94 @@
+import type { BrokerConfig } from "../config/broker-config.ts";
+import { type DestinationKey, toDestinationKey } from "../destination/destination.ts";
+import type { BrokerId } from "../ids.ts";
+import { createBlocker, createNote, type FlowCause } from "./cause.ts";
+import type { FlowQuestion } from "./facts.ts";
+
+const maxSimilarNames = 3;
+
+/** Explains that no consumer is known at one broker or, without `to`, at any. */
+export function explainNoConsumer(question: FlowQuestion, to?: BrokerId): FlowCause[] {
+  const key = toDestinationKey(question.message.destination);
+  const missing = createBlocker(
+    "no-consumer",
+    to ?? question.from,
+    `${key} has no known consumer at ${to ?? "any broker"}.`,
+    "Start a consumer, and wait for its ready().",
+    ["consumers"],
+  );
+  return [missing, ...explainSimilarNames(question), ...explainPoller(question, to)];
+}
+
+/** SQS does not reveal who polls a queue. Messages in flight are the only sign. */
+export function explainPoller(
+  { message: { destination }, from, brokers }: FlowQuestion,
+  to?: BrokerId,
+): FlowCause[] {
+  if (destination.kind !== "queue") return [];
+  const polled = (to ? [to] : [...brokers.keys()]).find((id) => brokers.get(id)?.depth?.inFlight);
+  const sign = polled ? ` Something is receiving from the queue at ${polled} now.` : "";
+  const entry = JSON.stringify({ destination: toDestinationKey(destination) });
+  return [
+    createNote(
+      "undeclared-poller",
+      polled ?? to ?? from,
+      `A program that polls SQS without the SpanMQ client attracts no messages.${sign}`,
+      `If you have one, add ${entry} to "consumers" of ${to ? `broker ${to}` : "its broker"}.`,
+    ),
+  ];
+}
+
+/** Finds names that the producer or the consumer may have meant. Consumed ones come first. */
+export function explainSimilarNames(
+  { message, brokers }: FlowQuestion,
+  { onlyUnconsumed = false } = {},
+): FlowCause[] {
+  const key = toDestinationKey(message.destination);
+  const normalized = normalizeName(key);
+  const similar = new Map<string, { broker: BrokerId; isConsumed: boolean }>();
+  for (const [broker, { names = [] }] of brokers)
+    for (const [name, isConsumed] of names) {
+      if (name === key || !isOneEditApart(normalized, normalizeName(name))) continue;
+      if (isConsumed || !similar.has(name)) similar.set(name, { broker, isConsumed });
+    }
+  return [...similar]
+    .filter(([, { isConsumed }]) => !(onlyUnconsumed && isConsumed))
+    .sort(([, a], [, b]) => Number(b.isConsumed) - Number(a.isConsumed))
+    .slice(0, maxSimilarNames)
+    .map(([name, { broker, isConsumed }]) =>
+      createNote(
+        "similar-name",
+        broker,
+        `${name} has a similar name, and ${isConsumed ? "has a consumer" : "exists"} at ${broker}.`,
+        "If one is a mistake, use the same name and type in the producer and the consumer.",
+      ),
+    );
+}
+
+/** Lists a broker's declared destinations, and whether each has a declared consumer. */
+export function listDeclaredNames(config: BrokerConfig): Map<DestinationKey, boolean> {
+  const consumed = new Set(config.consumers.map(({ destination }) => destination));
+  const keys = [
+    ...config.queues.map((name) => toDestinationKey({ kind: "queue", name })),
+    ...config.topics.map((name) => toDestinationKey({ kind: "topic", name })),
+  ];
+  return new Map(keys.map((key) => [key, consumed.has(key)]));
+}
+
+/** Removes what people confuse: the type, letter case, separators and the FIFO suffix. */
+function normalizeName(key: string): string {
+  return key.toLowerCase().replace(/^\w+:\/\/|\.fifo$|[._\-/ ]/g, "");
+}
+
+/** Allows one added, missing or wrong character, or two swapped neighbours. */
+function isOneEditApart(a: string, b: string): boolean {
+  if (a === b) return true;
+  // Any two very short names are close.
+  if (Math.max(a.length, b.length) < 4) return false;
+  let index = 0;
+  while (a[index] === b[index]) index += 1;
+  const hasEqualRest = (skipA: number, skipB: number): boolean =>
+    a.slice(index + skipA) === b.slice(index + skipB);
+  const isSwap = a[index] === b[index + 1] && a[index + 1] === b[index] && hasEqualRest(2, 2);
+  return isSwap || hasEqualRest(1, 1) || hasEqualRest(1, 0) || hasEqualRest(0, 1);
+}

@@ -1,0 +1,57 @@
+import type { BrokerConfig, NetworkConnector } from "../config/broker-config.ts";
+import type { DemandGroup } from "../demand/demand.ts";
+import type { Destination, DestinationKey } from "../destination/destination.ts";
+import type { BrokerId, LinkId } from "../ids.ts";
+import type { Message } from "../message/message.ts";
+import type { DestinationView } from "../routing/view.ts";
+
+/** A message at broker `from`, and what is known about the network around it. */
+export interface FlowQuestion {
+  readonly message: Message;
+  /** False if the message only stands for its destination, so that selectors cannot be tested. */
+  readonly hasProperties: boolean;
+  readonly from: BrokerId;
+  readonly connectors: readonly NetworkConnector[];
+  /** The settings of a broker that is missing here are assumed to block nothing. */
+  readonly brokers: ReadonlyMap<BrokerId, BrokerFacts>;
+}
+
+/** One broker's state for the message's destination. */
+export interface BrokerFacts {
+  readonly config: BrokerConfig;
+  readonly consumers: readonly ConsumerFacts[];
+  readonly links: ReadonlyMap<LinkId, LinkFacts>;
+  /** The stored routing table, if the destination exists on a running broker. */
+  readonly view?: DestinationView | undefined;
+  /** The broker's other destinations, and whether each has a consumer there. */
+  readonly names?: ReadonlyMap<DestinationKey, boolean>;
+  readonly depth?: { readonly waiting: number; readonly inFlight: number } | undefined;
+}
+
+export interface ConsumerFacts {
+  /** The name or pattern that the consumers asked for. */
+  readonly destination: Destination;
+  readonly group: DemandGroup;
+  /** They poll the destination's own queue, so their selector only narrows what peers send. */
+  readonly sharesQueue?: boolean;
+}
+
+export interface LinkFacts {
+  readonly outage?: "stopped" | "failing" | undefined;
+  /** Durable subscriptions that went offline before this time attract no messages. */
+  readonly opensSince?: number | undefined;
+}
+
+export type Path = readonly NetworkConnector[];
+
+/** Stands for a consumer without a selector that might connect to the broker. */
+export function assumeConsumer(origin: BrokerId, destination: Destination): ConsumerFacts {
+  return { destination, group: { origin, group: "assumed", path: [], priority: 0, count: 1 } };
+}
+
+export function getLinkFacts(
+  { brokers }: FlowQuestion,
+  { from, link }: NetworkConnector,
+): LinkFacts {
+  return brokers.get(from)?.links.get(link) ?? {};
+}

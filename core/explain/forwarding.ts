@@ -1,0 +1,141 @@
+import type { NetworkConnector } from "../config/broker-config.ts";
+import { getConnectorFilter } from "../config/connector-filter.ts";
+import { type Destination, toDestination, toDestinationKey } from "../destination/destination.ts";
+import { compileFilter } from "../destination/filter.ts";
+import type { Message } from "../message/message.ts";
+import { type PolicyValues, resolvePolicy } from "../policy/policy.ts";
+import { evaluateForward } from "../routing/forward.ts";
+import { countHopsUsed } from "../routing/hops.ts";
+import { getReplayWindow } from "../routing/replay.ts";
+import { filterViewForMessage } from "../routing/selector-match.ts";
+import { createBlocker, createNote, type FlowCause } from "./cause.ts";
+import { type FlowQuestion, getLinkFacts, type Path } from "./facts.ts";
+
+/** Follows the message along a path, and reports what stops or delays it on each link. */
+export function explainForwarding(question: FlowQuestion, path: Path): FlowCause[] {
+  const { destination, brokerPath } = question.message;
+  return path.flatMap((connector, index) => {
+    const visited = [...brokerPath, ...path.slice(0, index).map(({ from }) => from)];
+    const message = { ...question.message, brokerPath: visited };
+    const config = question.brokers.get(connector.from)?.config;
+    const policy = resolvePolicy(config?.destinationPolicies ?? [], destination);
+    return [
+      explainOutage(question, connector),
+      explainDecision(question, message, connector, policy),
+      explainRateLimit(connector, policy),
+    ].filter((cause) => cause !== undefined);
+  });
+}
+
+function explainOutage(question: FlowQuestion, connector: NetworkConnector): FlowCause | undefined {
+  const { link, to, removed, autoStart } = connector;
+  const { outage } = getLinkFacts(question, connector);
+  if (outage === undefined) return undefined;
+  if (outage === "failing")
+    return createBlocker(
+      "link-failing",
+      connector,
+      `Link ${link} cannot send to ${to}, or gets no answer from it.`,
+      `Check that ${to} is reachable and deployed with this link. The link resumes by itself.`,
+      ["status", "--broker", to],
+    );
+  if (removed)
+    return createBlocker(
+      "link-stopped",
+      connector,
+      `Link ${link} is being removed.`,
+      'Deploy its connector without "removed".',
+    );
+  return createBlocker(
+    "link-stopped",
+    connector,
+    `Link ${link} is stopped.${autoStart ? "" : " Its autoStart is false."}`,
+    "Start the link.",
+    ["link", "start", link],
+  );
+}
+
+function explainDecision(
+  { brokers, connectors }: FlowQuestion,
+  message: Message,
+  connector: NetworkConnector,
+  policy: PolicyValues,
+): FlowCause | undefined {
+  const { link, from, to, messageTTL } = connector;
+  const view = brokers.get(from)?.view;
+  const replayView = view && policy.selectorAware ? filterViewForMessage(message, view) : view;
+  // The message counts as just arrived, at time 0, so `until` is the length of its wait.
+  const replay = getReplayWindow(policy, message, replayView ?? { candidates: [] }, 0, 0);
+  const decision = evaluateForward(message, connector, connectors, replay);
+  if (decision.verdict === "forward") return undefined;
+  if (decision.verdict === "wait")
+    return createNote(
+      "replay-delay",
+      connector,
+      `A message waits ${decision.until} ms at ${from} before it returns to ${to}.`,
+      `Lower replayDelay in the destination's policy at ${from}.`,
+    );
+  if (decision.why === "not-permitted") return explainFilter(connector, message.destination);
+  if (decision.why === "already-visited")
+    return createBlocker(
+      "replay-off",
+      connector,
+      `A message that has been at ${to} does not return there from ${from}.`,
+      getReplayFix(from, message.destination, policy),
+    );
+  const hops = countHopsUsed(message, from, message.brokerPath, connectors) + 1;
+  return createBlocker(
+    "message-ttl",
+    connector,
+    `Link ${link} would be hop ${hops} of the message, but its messageTTL is ${messageTTL}.`,
+    `Raise networkTTL (or messageTTL, if it is set) to ${hops} on ${describeConnector(connector)}.`,
+  );
+}
+
+function explainFilter(connector: NetworkConnector, destination: Destination): FlowCause {
+  const key = toDestinationKey(destination);
+  const decision = getConnectorFilter(connector).evaluate(destination);
+  if (decision.verdict === "not-permitted" && decision.why === "not-included")
+    return createBlocker(
+      "not-included",
+      connector,
+      `Link ${connector.link} forwards only the destinations that it lists, and ${key} is not one.`,
+      `Add ${key} to dynamicallyIncludedDestinations on ${describeConnector(connector)}.`,
+    );
+  const entries = connector.excludedDestinations.filter((entry) =>
+    compileFilter(toDestination(entry))(destination),
+  );
+  return createBlocker(
+    "excluded",
+    connector,
+    `Link ${connector.link} excludes ${key}.`,
+    `Remove or narrow ${entries.join(" and ")} in excludedDestinations ` +
+      `on ${describeConnector(connector)}.`,
+  );
+}
+
+function getReplayFix(broker: string, destination: Destination, policy: PolicyValues): string {
+  if (destination.kind !== "queue") return "Publish it again. Topic messages are never replayed.";
+  const where = `in the destinationPolicies entry for ${toDestinationKey(destination)} at ${broker}`;
+  if (!policy.replayWhenNoConsumers) return `Set replayWhenNoConsumers to true ${where}.`;
+  const alternative = policy.selectorAware ? "" : `, or set selectorAware to true ${where}`;
+  return `A consumer at ${broker} prevents the replay. Close it${alternative}.`;
+}
+
+function explainRateLimit(
+  connector: NetworkConnector,
+  { rateLimit, rateDuration }: PolicyValues,
+): FlowCause | undefined {
+  if (rateLimit === 0) return undefined;
+  return createNote(
+    "rate-limit",
+    connector,
+    `Link ${connector.link} forwards at most ${rateLimit} of these messages ` +
+      `per ${rateDuration} ms. The others wait.`,
+    `Raise or remove rateLimit in the destination's policy at ${connector.from}.`,
+  );
+}
+
+export function describeConnector({ name, from, to }: NetworkConnector): string {
+  return `connector ${name} (${from} -> ${to})`;
+}
