@@ -1,5 +1,6 @@
 import { CreateTopicCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand } from "@aws-sdk/client-sqs";
+import type { DeploymentSettings } from "../core/config/deployment/schema.ts";
 import type { BridgeEnd } from "../core/config/jms-bridge.ts";
 import type { Network } from "../core/config/network.ts";
 import { toExistingResources } from "../core/destination/existing.ts";
@@ -51,6 +52,7 @@ export function useLocalAccount(network: Network): Network {
     brokers: network.brokers.map((broker) => ({
       ...broker,
       account: accountId,
+      ...(broker.deployment && { deployment: toLocalRoles(broker.deployment) }),
       ...toExistingResources(
         (broker.existing ?? []).map((each) => ({ ...each, arn: toLocalArn(each.arn) })),
       ),
@@ -68,6 +70,15 @@ export function useLocalAccount(network: Network): Network {
 
 export function toLocalArn(arn: string): string {
   return arn.split(":").with(4, accountId).join(":");
+}
+
+function toLocalRoles(settings: DeploymentSettings): DeploymentSettings {
+  const { operatorsRoleArn, readOnlyRoleArn } = settings;
+  return {
+    ...settings,
+    ...(operatorsRoleArn && { operatorsRoleArn: toLocalArn(operatorsRoleArn) }),
+    ...(readOnlyRoleArn && { readOnlyRoleArn: toLocalArn(readOnlyRoleArn) }),
+  };
 }
 
 function assertDistinctLocally(arns: readonly string[]): void {

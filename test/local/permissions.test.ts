@@ -41,7 +41,11 @@ const configuration: NetworkInput = {
     us: {
       region: regions.us,
       account: usAccount,
-      deployment: { encryptionKey: usKey, operatorsRoleArn, readOnlyRoleArn },
+      deployment: {
+        encryptionKey: usKey,
+        operatorsRoleArn: operatorsRoleArn.replace(accountId, usAccount),
+        readOnlyRoleArn: readOnlyRoleArn.replace(accountId, usAccount),
+      },
       queues: ["orders.fifo"],
     },
     eu: {
