@@ -17,7 +17,7 @@ import type { StoredPolicy } from "../policy/policy.ts";
 import type { BrokerConfig, NetworkConnector } from "./broker-config.ts";
 import { getConnectorFilter, isPermitted } from "./connector-filter.ts";
 import type { DeclaredConsumer } from "./declared-consumer.ts";
-import { forceDurableOption } from "./schema/destination-text.ts";
+import { forceDurableOption, isTemporaryWildcard } from "./schema/destination-text.ts";
 import { type IgnoredKey, withoutIgnoredKeys } from "./schema/ignored-keys.ts";
 import { linkObjectSchema, parseLink } from "./schema/link.ts";
 import type { BrokerFile, NetworkFile } from "./schema/network.ts";
@@ -81,10 +81,14 @@ function createConnector(
     ...connector
   }: ConnectorFile,
 ): NetworkConnector {
+  const includesTemporary =
+    connector.dynamicallyIncludedDestinations.some(isTemporaryWildcard) ||
+    connector.staticallyIncludedDestinations.some(isTemporaryWildcard);
   return {
     ...connector,
     ...(destinationFilter !== undefined && { destinationFilter }),
     ...(useVirtualDestSubs !== undefined && { useVirtualDestSubs }),
+    ...(includesTemporary && { bridgeTempDestinations: true }),
     ...(bridgeTempDestinations !== undefined && { bridgeTempDestinations }),
     ...(removed && { removed }),
     link: linkId(from, connector.name),
@@ -93,10 +97,12 @@ function createConnector(
     messageTTL: connector.messageTTL ?? networkTTL,
     consumerTTL: connector.consumerTTL ?? networkTTL,
     ...collectForceDurable(connector),
+    // A temporary wildcard stays in this list, because an empty list would include everything.
     dynamicallyIncludedDestinations:
       connector.dynamicallyIncludedDestinations.map(normalizeDestination),
-    staticallyIncludedDestinations:
-      connector.staticallyIncludedDestinations.map(normalizeDestination),
+    staticallyIncludedDestinations: connector.staticallyIncludedDestinations
+      .filter((text) => !isTemporaryWildcard(text))
+      .map(normalizeDestination),
     excludedDestinations: connector.excludedDestinations.map(normalizeDestination),
   };
 }

@@ -1,6 +1,10 @@
 import * as z from "zod";
 import type { ObjectDescription } from "./concept.ts";
-import { destinationSchema, validateFilter, validateInclusion } from "./destination-text.ts";
+import {
+  destinationSchema,
+  validateConnectorFilter,
+  validateInclusion,
+} from "./destination-text.ts";
 import { ignoredKeys, isIgnoredKey } from "./ignored-keys.ts";
 import { booleanSchema, integerSchema, patternSchema } from "./values.ts";
 
@@ -10,7 +14,7 @@ const nameRule =
 const advisoriesRule = "must be names of consumer advisories, such as `Queue.orders.>`";
 const priorityRule = "must be a whole number from -128 to 127";
 
-function filterListSchema(findError: typeof validateFilter) {
+function filterListSchema(findError: typeof validateConnectorFilter) {
   return z.array(destinationSchema(findError), "must be a list of destinations").default([]);
 }
 
@@ -75,7 +79,7 @@ export const connectorSchema = z.strictObject(
     staticallyIncludedDestinations: filterListSchema(validateInclusion).describe(
       "Forward these destinations even without demand.",
     ),
-    excludedDestinations: filterListSchema(validateFilter).describe(
+    excludedDestinations: filterListSchema(validateConnectorFilter).describe(
       "Never forward these destinations.",
     ),
     dynamicOnly: booleanSchema()

@@ -22,12 +22,26 @@ export function validateFilter(text: string): string | undefined {
     : undefined;
 }
 
+/** Like `validateFilter`, for an entry of a connector's lists. */
+export function validateConnectorFilter(text: string): string | undefined {
+  return /^temp-(queue|topic):/.test(text)
+    ? "is temporary, and a connector carries all temporary destinations or none: " +
+        "remove it, and set `bridgeTempDestinations` to true or false"
+    : validateFilter(text);
+}
+
+/** In an include list, these entries turn `bridgeTempDestinations` on. */
+export function isTemporaryWildcard(text: string): boolean {
+  return text === "temp-queue://>" || text === "temp-topic://>";
+}
+
 export const forceDurableOption = "forceDurable";
 
 /** Like `validateFilter`, for an include list, whose entries may end in `?forceDurable=`. */
 export function validateInclusion(text: string): string | undefined {
+  if (isTemporaryWildcard(text)) return undefined;
   const [, filter = text, option] = /^([^?]*)(?:\?forceDurable=(true|false))?$/.exec(text) ?? [];
-  const fault = validateFilter(filter);
+  const fault = validateConnectorFilter(filter);
   if (fault !== undefined || option === undefined) return fault;
   const isTopic = splitComposite(toDestination(filter)).every(({ kind }) => kind === "topic");
   return isTopic
@@ -85,7 +99,7 @@ function parseConfiguredDestination(text: string, kind: "queue" | "topic"): Pars
   if ("fault" in destination)
     return ["must name a destination, such as queue://orders.new or topic://prices"];
   if (text.startsWith("https://"))
-    return ["is a URL: to connect an existing queue, give its ARN in `jmsBridges`"];
+    return ["is a URL: to connect an existing queue, give its `arn` in `queues` or `jmsBridges`"];
   if (destination.name.includes("://") || /^(queue|topic):(?!\/\/)/.test(text))
     return ["has an unknown scheme: write queue:// or topic://"];
   if (destination.kind.startsWith("temp-"))

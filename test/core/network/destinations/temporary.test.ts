@@ -106,6 +106,10 @@ describe("routes to a temporary destination two hops away", () => {
     [{ dynamicallyIncludedDestinations: ["queue://>"] }, true],
     [{ dynamicallyIncludedDestinations: ["queue://quotes"] }, false],
     [{ dynamicallyIncludedDestinations: ["queue://quotes"], bridgeTempDestinations: true }, true],
+    [{ dynamicallyIncludedDestinations: ["queue://quotes", "temp-queue://>"] }, true],
+    [{ dynamicallyIncludedDestinations: ["temp-queue://>", "temp-topic://>"] }, true],
+    [{ staticBridge: true, staticallyIncludedDestinations: ["temp-queue://>"] }, true],
+    [{ staticallyIncludedDestinations: ["temp-queue://>"], bridgeTempDestinations: false }, false],
     [{ staticBridge: true }, false],
     [{ staticBridge: true, bridgeTempDestinations: true }, true],
   ])("%j delivers: %s", async ([connector, delivers]) => {
@@ -115,6 +119,17 @@ describe("routes to a temporary destination two hops away", () => {
     expect([owner.received.length, net.deadLetters("c").length]).toEqual(
       delivers ? [1, 0] : [0, 1],
     );
+  });
+
+  test("a list that includes only temporary destinations forwards no queue", async () => {
+    const { net, owner } = await start(
+      networkOf(chain(2), { dynamicallyIncludedDestinations: ["temp-queue://>"] }),
+    );
+    await owner.consume("queue://quotes");
+    await net.run();
+    net.send("b", "queue://quotes", ["m"]);
+    await net.run();
+    expect(owner.bodies()).toEqual([]);
   });
 
   test("a message avoids a stopped link, and waits if all links are stopped", async () => {
