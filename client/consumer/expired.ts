@@ -4,7 +4,6 @@ import { toQueueFields } from "../../aws/shared/codec.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import type { Message, TransportRecord, WireMessage } from "../../core/message/message.ts";
-import { resolvePolicy } from "../../core/policy/policy.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { encodeConsumerReport, encodeExpiryReport } from "../../core/routing/expiry.ts";
 
@@ -16,7 +15,7 @@ interface ExpiryContext {
 
 /**
  * Sends an expired message to the broker's ingress queue, so that the broker dead-letters it. Does
- * nothing if the destination's policy discards expired messages.
+ * nothing if the destination's policy discards it and no declared advisory topic reports that.
  *
  * Crash window: if the consumer dies before it deletes the original, SQS redelivers it and the
  * message is dead-lettered twice.
@@ -27,11 +26,10 @@ export async function reportExpired(
   record: TransportRecord,
   message: Message,
 ): Promise<void> {
-  const policy = resolvePolicy(config.destinationPolicies ?? [], message.destination);
   const wire = encodeExpiryReport(
     record,
     message,
-    policy,
+    config,
     durable && formatSubscriptionName(durable),
   );
   if (wire) await sendToIngress({ addresses, sqs }, wire);

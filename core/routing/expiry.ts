@@ -1,3 +1,5 @@
+import type { BrokerConfig } from "../config/broker-config.ts";
+import { getExpiryAdvisoryName } from "../destination/advisory-topic.ts";
 import { toDestinationKey } from "../destination/destination.ts";
 import { isPlainDestination } from "../destination/plain.ts";
 import { type DeadLetterReason, withDeadLetterReason } from "../message/dead-letter.ts";
@@ -5,7 +7,7 @@ import { encodePublish } from "../message/encode/encode.ts";
 import type { Message, WireMessage } from "../message/message.ts";
 import { headerAttribute } from "../message/wire/attributes.ts";
 import { getExpiryDestination } from "../policy/dead-letters.ts";
-import type { PolicyValues } from "../policy/policy.ts";
+import { type PolicyValues, resolvePolicy } from "../policy/policy.ts";
 import type { Plan } from "./plan.ts";
 
 type ExpiryPolicy = Pick<PolicyValues, "deadLetterStrategy" | "expireMessagesPeriod">;
@@ -61,15 +63,18 @@ export function withExpiryCheck(
 
 /**
  * Encodes an expired message that a consumer returns to the ingress queue, for the broker to count
- * and dead-letter. Returns `undefined` if the policy drops the message.
+ * and dead-letter. Returns `undefined` if the policy drops the message, unless the broker declares
+ * its expiry advisory topic. A consumer would need a table read to know of other subscribers.
  */
 export function encodeExpiryReport(
   received: WireMessage,
   message: Message,
-  { deadLetterStrategy }: ExpiryPolicy,
+  { destinationPolicies = [], advisorySupport, topics }: BrokerConfig,
   subscription?: string,
 ): WireMessage | undefined {
-  if (!getExpiryDestination(deadLetterStrategy, message)) return undefined;
+  const { deadLetterStrategy } = resolvePolicy(destinationPolicies, message.destination);
+  const isWatched = advisorySupport && topics.includes(getExpiryAdvisoryName(message.destination));
+  if (!isWatched && !getExpiryDestination(deadLetterStrategy, message)) return undefined;
   return encodeConsumerReport(received, message, { reason: "expired", subscription });
 }
 

@@ -20,7 +20,6 @@ import { connectionId } from "../../../core/ids.ts";
 import { decodeConsumed } from "../../../core/message/decode/decode.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
-import { resolvePolicy } from "../../../core/policy/policy.ts";
 import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import { buildClientPresence } from "../../../core/presence/consumers.ts";
 import type { ConsumerSpec } from "../../../core/presence/presence.ts";
@@ -198,11 +197,10 @@ export function createSimulatedClient(
     record: BacklogRecord,
     message: Message,
   ): true => {
-    const policy = resolvePolicy(broker.slice.destinationPolicies ?? [], message.destination);
     const wire = encodeExpiryReport(
       record,
       message,
-      policy,
+      broker.slice,
       spec.durable && formatSubscriptionName(spec.durable),
     );
     if (wire) cloud.queues.send(broker.where.own.queueArn(broker.where.own.ingressQueue), wire);

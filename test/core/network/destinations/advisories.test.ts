@@ -161,6 +161,20 @@ test("NetworkBridge follows commands and outages", async () => {
 });
 
 describe("message advisories", () => {
+  test("on a declared topic report an expired message that a consumer discards", async () => {
+    const topics = ["ActiveMQ.Advisory.Expired.Topic.t"];
+    const { net, take } = await watch("Expired.Topic.t", { topics });
+    const subscriber = await consume(net, "a", "topic://t");
+    subscriber.pause();
+    const expiration = net.now() + 5_000;
+    net.send("a", "topic://t", ["m"], { expiration, deliveryMode: "NON_PERSISTENT" });
+    await net.run(10_000);
+    subscriber.resume();
+    await net.run();
+    expect(subscriber.bodies()).toEqual([]);
+    expect(take()).toMatchObject([{ orignalDestination: "topic://t" }]);
+  });
+
   test.for([
     ["on arrival", -1, "PERSISTENT", ["Expired.Queue.q", "MessageDLQd.Queue.q"]],
     ["in the backlog", 40_000, "PERSISTENT", ["Expired.Queue.q", "MessageDLQd.Queue.q"]],
