@@ -8,11 +8,12 @@ import type { DestinationView } from "../../../routing/view.ts";
 import { canAutoCreate } from "../../auto-create.ts";
 import { getBacklogCounterName } from "../../backlog/queues.ts";
 import { ConflictError } from "../../state/conflict.ts";
-import { destinationRows, discoveryRows, groupRows } from "../../state/rows.ts";
+import { destinationRows, discoveryRows } from "../../state/rows.ts";
 import { deleteDrainRecord } from "../drain/scheduler.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import type { DesiredState } from "./desired.ts";
+import { deleteGroupOwners } from "./removal.ts";
 
 const minuteMs = 60_000;
 /**
@@ -226,8 +227,7 @@ async function forgetAt(
   await deleteDrainRecord(stateStore, { to: "queue", destination });
   const discovered = await discoveryRows(stateStore).read(key);
   if (discovered) await discoveryRows(stateStore).delete(key, discovered);
-  const groups = groupRows(stateStore, key);
-  for (const row of await groups.list()) await groups.delete(row.id, row);
+  await deleteGroupOwners(stateStore, key);
   await deleteRecord();
   return { status: "removed" };
 }

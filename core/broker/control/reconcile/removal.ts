@@ -1,7 +1,7 @@
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { DestinationRecord } from "../../../model/records.ts";
 import type { StateStore } from "../../../ports/state.ts";
-import { destinationRows } from "../../state/rows.ts";
+import { destinationRows, groupRows } from "../../state/rows.ts";
 
 /** Longer than CloudFormation needs to delete a destination after it leaves the configuration. */
 const tombstoneTtlMs = 10 * 60_000;
@@ -23,8 +23,18 @@ export async function deleteExpiredTombstone(
   const stored = await destinationRows(stateStore).read(key);
   const expiresAt = getRecreateTime(stored?.value);
   if (!stored || expiresAt === undefined || now < expiresAt) return false;
+  await deleteGroupOwners(stateStore, key);
   await destinationRows(stateStore).delete(key, stored);
   return true;
+}
+
+/** Forgets the owners of a deleted queue's message groups. */
+export async function deleteGroupOwners(
+  stateStore: StateStore,
+  key: DestinationKey,
+): Promise<void> {
+  const groups = groupRows(stateStore, key);
+  for (const row of await groups.list()) await groups.delete(row.id, row);
 }
 
 /**
