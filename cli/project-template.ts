@@ -10,7 +10,9 @@ const exampleNetwork = `{
   // Network and broker names are part of every AWS resource name. Choose them before you deploy.
   "network": "orders",
   // With these policies, a message that a consumer fails on is redelivered after 1, 5, 25, 125 and
-  // 625 seconds. It then moves to the queue ActiveMQ.DLQ.
+  // 625 seconds. It then moves to the queue ActiveMQ.DLQ. When a region's last consumer leaves,
+  // replayWhenNoConsumers lets its messages return to a consumer in the region that sent them.
+  // Only the most specific policy applies, so repeat these keys in any policy that you add.
   "brokers": {
     "us": ${renderBroker("us-east-1")},
     "eu": ${renderBroker("eu-west-1")}
@@ -67,6 +69,7 @@ function renderBroker(region: string): string {
       "destinationPolicies": [
         {
           "destination": "queue://>",
+          "replayWhenNoConsumers": true,
           "redeliveryPolicy": { "maximumRedeliveries": 5, "useExponentialBackOff": true }
         },
         {

@@ -39,7 +39,7 @@ export function addSendCommand(program: Command): void {
     .option("--correlation-id <id>", "set JMSCorrelationID")
     .option("--reply-to <destination>", "set JMSReplyTo")
     .option("--type <type>", "set JMSType")
-    .option("--group-id <id>", "set the FIFO message group")
+    .option("--group-id <id>", "set the message group (JMSXGroupID)")
     .option("--priority <0-9>", "set JMSPriority", createIntegerParser(0, 9))
     .option("--ttl <duration>", "expire the message after this time, such as 30s", parseDurationMs)
     .option("--bytes", "send a bytes message (automatic if the input is not UTF-8)")

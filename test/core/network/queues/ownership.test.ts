@@ -1,4 +1,7 @@
+import { parse } from "jsonc-parser";
 import { describe, expect, test, vi } from "vitest";
+import { renderProject } from "../../../../cli/project-template.ts";
+import { groupRows } from "../../../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
 import { buildMessage } from "../../../../core/message/decode/verify.ts";
 import type { RecordKind } from "../../../../core/model/records.ts";
@@ -167,4 +170,34 @@ describe("message groups", () => {
     await net.run();
     expect(client.bodies()).toEqual(["plain", "g"]);
   });
+});
+
+test("in the network that init writes, a standby gets messages back from another region", async () => {
+  const net = await simulate(parse(renderProject(".", "network.jsonc")["network.jsonc"] ?? ""));
+  const [owner, standby] = [await open(net, "eu", exclusive), await open(net, "us", exclusive)];
+  owner.pause();
+  net.send("us", queue, bodies("waiting", 3));
+  await net.run(5_000);
+  await owner.close();
+  net.send("us", queue, bodies("in transit", 3));
+  await net.run(takeoverMs);
+  expect(count(owner, standby)).toEqual([0, 6]);
+});
+
+test("a queue that leaves the configuration loses its group rows", async () => {
+  const withQueues = (queues: string[]): NetworkInput => ({
+    network: "owners",
+    brokers: { a: { region: "us-east-1", queues } },
+  });
+  const net = await simulate(withQueues(["jobs"]));
+  const client = await open(net, "a");
+  await sendToGroups(net);
+  await client.close();
+  await net.run(takeoverMs);
+  const rows = groupRows(net.broker("a").stateStore, queue);
+  expect(await rows.list()).not.toEqual([]);
+
+  expect(await net.redeploy("a", withQueues([]))).toBeUndefined();
+  await net.run(15 * 60_000);
+  expect(await rows.list()).toEqual([]);
 });
