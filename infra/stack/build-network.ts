@@ -1,6 +1,9 @@
+import { CfnResource } from "aws-cdk-lib";
 import type { Construct } from "constructs";
-import type { Network } from "../../core/config/network.ts";
+import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts";
+import { getBrokerConfig, type Network } from "../../core/config/network.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
+import { NetworkError } from "../config/network-error.ts";
 import { BrokerStack } from "./broker-stack.ts";
 import type { BrokerStackOptions } from "./options.ts";
 
@@ -11,6 +14,7 @@ import type { BrokerStackOptions } from "./options.ts";
  * @param network The configuration, from `loadNetwork` or `readNetwork`.
  * @param options Settings for every stack.
  * @returns The stacks, in the order of `brokers` in the configuration.
+ * @throws NetworkError if a broker needs more resources than a stack can hold.
  *
  * @example
  * buildNetwork(new App(), await loadNetwork(process.cwd()), { alarmAfterSeconds: 300 });
@@ -20,8 +24,18 @@ export function buildNetwork(
   network: Network,
   options: BrokerStackOptions = {},
 ): readonly BrokerStack[] {
-  return network.brokers.map(
-    ({ id }) =>
-      new BrokerStack(scope, stackName(network.network, id), { ...options, network, broker: id }),
-  );
+  return network.brokers.map(({ id }) => {
+    const props = { ...options, network, broker: id };
+    const stack = new BrokerStack(scope, stackName(network.network, id), props);
+    const problems = isTooLarge(stack) ? checkBrokerLimits(getBrokerConfig(network, id)) : [];
+    if (problems.length > 0) throw new NetworkError(problems);
+    return stack;
+  });
+}
+
+/** The CDK refuses such a stack before it prints the warning that names the remedy. */
+function isTooLarge({ node }: BrokerStack): boolean {
+  // A limit of 0 turns the CDK's check off.
+  const limit = Number(node.tryGetContext("@aws-cdk/core:stackResourceLimit") ?? 500);
+  return limit > 0 && node.findAll().filter(CfnResource.isCfnResource).length > limit;
 }

@@ -6,6 +6,7 @@ import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { checkStackLimits } from "../../../core/config/deployment/stack-limits.ts";
 import { readNetwork } from "../../../infra/config/read-network.ts";
 import { BrokerStack } from "../../../infra/stack/broker-stack.ts";
+import { buildNetwork } from "../../../infra/stack/build-network.ts";
 import { aHub, aMesh, listNames } from "../../support/large-networks.ts";
 import { resolveTemplate } from "../../support/template/deployed.ts";
 import { anApp } from "../../support/template/networks.ts";
@@ -38,6 +39,16 @@ test.for<[string, NetworkInput]>([
   expect.soft(getMaxSize("AWS::IAM::Policy", "PolicyDocument")).toBeLessThan(10_240);
   expect.soft(getMaxSize("AWS::IAM::ManagedPolicy", "PolicyDocument")).toBeLessThan(6_144);
   expect.soft(template.ofType("AWS::IAM::ManagedPolicy").length).toBeLessThanOrEqual(10);
+});
+
+test("buildNetwork explains a stack that the CDK would refuse to synthesise", () => {
+  const us = { region: "us-east-1", queues: listNames(240, "q") };
+  const network = readNetwork({ network: "n", brokers: { us } });
+  expect(() => buildNetwork(anApp(), network)).toThrow(/brokers\.us.*autoCreateDestinations/);
+
+  const unlimited = anApp();
+  unlimited.node.setContext("@aws-cdk/core:stackResourceLimit", 0);
+  expect(buildNetwork(unlimited, network)).toHaveLength(1);
 });
 
 /** Gives the first broker a FIFO topic and as many queues as the limits allow. */
