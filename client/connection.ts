@@ -106,7 +106,7 @@ export function createConnectionParts(
   const connection: Connection = {
     id: context.id,
     async send(queue, body, options) {
-      checkDestination(queue);
+      checkDestination(queue, "queue");
       return trackSend(() => producer.send(queue, body, options ?? {}), options);
     },
     async publish(topic, body, options) {
@@ -122,7 +122,7 @@ export function createConnectionParts(
     createTemporaryQueue: () => temporaries.create("temp-queue"),
     createTemporaryTopic: () => temporaries.create("temp-topic"),
     async browse(queue, options) {
-      checkDestination(queue);
+      checkDestination(queue, "queue");
       checkOptions("browse", options);
       return trackCall(() =>
         browseQueue(context, parseDestinationOrThrow(queue, "queue"), options ?? {}),
@@ -130,7 +130,7 @@ export function createConnectionParts(
     },
     async consume(queue, handler, options) {
       checkOpen();
-      checkDestination(queue);
+      checkDestination(queue, "queue");
       checkOptions("consumer", options);
       const destination = parseDestinationOrTemporary(queue, "queue");
       const exclusive =

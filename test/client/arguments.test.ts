@@ -25,6 +25,21 @@ describe.for(["single", "failover"])("a %s connection", (kind) => {
     },
   );
 
+  test.for([
+    ["consume", "ActiveMQ.Advisory.>", ["call subscribe()"]],
+    ["consume", "queue://ActiveMQ.Advisory.Queue", []],
+    ["subscribe", "ActiveMQ.Advisory.Consumer.orders.new", ["Consumer.Queue.orders.new"]],
+    ["subscribe", "topic://ActiveMQ.Advisory.Expired.*", ["Expired.Queue.*"]],
+    ["subscribe", "ActiveMQ.Advisory.Expired.*.orders", []],
+    ["subscribe", "ActiveMQ.Advisory.MessageDLQd.>", []],
+  ] as const)("%s of %s warns %j", async ([method, name, hints]) => {
+    const { connection, problems } = await open();
+    await settle(connection[method](name, () => {}));
+    expect(problems).toMatchObject(
+      hints.map((hint) => ({ message: expect.stringContaining(hint) })),
+    );
+  });
+
   test("warns about a consumer's destination", async () => {
     const { connection, problems } = await open();
     await settle(connection.consume("qeue://x", () => {}));

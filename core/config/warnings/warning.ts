@@ -88,8 +88,9 @@ function formatWarning(warning: ConfigWarning): string {
     case "arn-as-name":
       return (
         `\`${warning.path}\`: "${warning.name}" is read as the name of a new destination, not ` +
-        "as an existing AWS resource. To connect an existing queue or topic, add an entry to " +
-        `\`jmsBridges\` with { "arn": "${warning.name}" } as its source or target`
+        "as an existing AWS resource. To use an existing queue or topic, write " +
+        `{ "name": "NAME", "arn": "${warning.name}" } in the broker's \`queues\` or \`topics\`, ` +
+        `or add an entry to \`jmsBridges\` with { "arn": "${warning.name}" } as its source or target`
       );
     case "unreadable-name":
       return (
