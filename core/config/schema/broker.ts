@@ -6,6 +6,7 @@ import { connectorSchema } from "./connector.ts";
 import { consumerSchema } from "./consumer.ts";
 import { createQueueSchema, createTopicSchema } from "./declared-destination.ts";
 import { destinationSchema, validateDestination, validateFilter } from "./destination-text.ts";
+import { ignoredBrokerKeys, isIgnoredBrokerKey } from "./ignored-keys.ts";
 import { policySchema } from "./policy.ts";
 import { booleanSchema, integerSchema, patternSchema } from "./values.ts";
 import { virtualDestinationSchema } from "./virtual-destination.ts";
@@ -103,36 +104,22 @@ export const brokerSchema = z.strictObject(
         "retain: refuse a deployment or destroy that would delete messages. " +
           "destroy: delete queues with their messages.",
       ),
+    ...ignoredBrokerKeys,
   },
   "must be an object: a broker",
 );
 
 export const brokerConcept: ObjectDescription = {
   label: "a broker",
-  keys: Object.keys(brokerSchema.shape),
+  keys: Object.keys(brokerSchema.shape).filter((key) => !isIgnoredBrokerKey(key)),
   instead: {
     ...misplacedSettings,
     destinationInterceptors: "write `virtualDestinations` instead",
     allowTempAutoCreationOnSend: "set `bridgeTempDestinations: true` on the connectors instead",
-    brokerName: "the key in `brokers` is the broker's name; remove it",
-    name: "the key in `brokers` is the broker's name; remove it",
     jmsBridgeConnectors: "write `jmsBridges` instead, at the top level of the file",
   },
   unsupportedKeys: {
     planned: ["adopted", "removed"],
-    "meaningless-on-aws": [
-      "brokerId",
-      "dataDirectory",
-      "persistent",
-      "schedulerSupport",
-      "start",
-      "useJmx",
-      "networkConnectorStartAsync",
-      "transportConnectors",
-      "persistenceAdapter",
-      "systemUsage",
-      "managementContext",
-      "plugins",
-    ],
+    "meaningless-on-aws": ["schedulerSupport", "start"],
   },
 };

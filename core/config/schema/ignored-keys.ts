@@ -48,6 +48,35 @@ export function isIgnoredKey(key: string): key is IgnoredKey {
   return Object.hasOwn(ignoredKeys, key);
 }
 
+const nameReason = "the key in `brokers` is the broker's name";
+const storageReason = "SQS always stores messages durably";
+const managementReason = "`spanmq status` and CloudWatch metrics replace JMX";
+
+/** Broker keys that only configure a server. XML elements may be written in any form. */
+export const ignoredBrokerKeys = {
+  name: ignored(stringSchema(), nameReason),
+  brokerName: ignored(stringSchema(), nameReason),
+  brokerId: ignored(stringSchema(), nameReason),
+  persistent: ignored(booleanSchema(), storageReason),
+  persistenceAdapter: ignored(z.unknown(), storageReason),
+  dataDirectory: ignored(stringSchema(), storageReason),
+  systemUsage: ignored(z.unknown(), "SQS holds backlogs, so there is no memory or disk to manage"),
+  useJmx: ignored(booleanSchema(), managementReason),
+  managementContext: ignored(z.unknown(), managementReason),
+  transportConnectors: ignored(z.unknown(), "clients connect to SQS and SNS, not to a port"),
+  plugins: ignored(
+    z.unknown(),
+    "no plugin runs and its access rules are not enforced, so use IAM policies for access " +
+      "and `redeliveryPolicy` for redelivery",
+  ),
+  networkConnectorStartAsync: ignored(booleanSchema(), "connectors always start independently"),
+};
+export type IgnoredBrokerKey = keyof typeof ignoredBrokerKeys;
+
+export function isIgnoredBrokerKey(key: string): key is IgnoredBrokerKey {
+  return Object.hasOwn(ignoredBrokerKeys, key);
+}
+
 /** Removes the ignored keys, so that passwords never reach a template or a log. */
 export function withoutIgnoredKeys<Connector extends object>(
   connector: Connector,

@@ -12,7 +12,7 @@ import { canForward } from "../connector-filter.ts";
 import { listWrittenConnectors } from "../expand.ts";
 import type { JmsBridgeConfig } from "../jms-bridge.ts";
 import type { BrokerDefinition } from "../network.ts";
-import { isIgnoredKey } from "../schema/ignored-keys.ts";
+import { isIgnoredBrokerKey, isIgnoredKey } from "../schema/ignored-keys.ts";
 import type { NetworkFile } from "../schema/network.ts";
 import { findBridgeWarnings } from "./bridges.ts";
 import { findLinkLoops } from "./link-loops.ts";
@@ -50,8 +50,20 @@ export function findWarnings(
   ];
 }
 
-/** Warns about ActiveMQ connector keys that SpanMQ ignores. */
+/** Warns about ActiveMQ keys that SpanMQ ignores. */
 export function findIgnoredKeys(file: NetworkFile): readonly ConfigWarning[] {
+  return [...findIgnoredBrokerKeys(file), ...findIgnoredConnectorKeys(file)];
+}
+
+function findIgnoredBrokerKeys({ brokers }: NetworkFile): readonly ConfigWarning[] {
+  return Object.entries(brokers).flatMap(([id, broker]) =>
+    Object.keys(broker)
+      .filter(isIgnoredBrokerKey)
+      .map((key): ConfigWarning => ({ warning: "ignored-broker-key", broker: brokerId(id), key })),
+  );
+}
+
+function findIgnoredConnectorKeys(file: NetworkFile): readonly ConfigWarning[] {
   return listWrittenConnectors(file).flatMap(({ owner, connector }) =>
     Object.keys(connector)
       .filter(isIgnoredKey)

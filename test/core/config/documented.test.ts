@@ -7,7 +7,12 @@ import { connectorSchema } from "../../../core/config/schema/connector.ts";
 import { consumerSchema } from "../../../core/config/schema/consumer.ts";
 import { individualSchema, sharedSchema } from "../../../core/config/schema/dead-letters.ts";
 import { declaredObjectSchema } from "../../../core/config/schema/declared-destination.ts";
-import { ignoredKeys, isIgnoredKey } from "../../../core/config/schema/ignored-keys.ts";
+import {
+  ignoredBrokerKeys,
+  ignoredKeys,
+  isIgnoredBrokerKey,
+  isIgnoredKey,
+} from "../../../core/config/schema/ignored-keys.ts";
 import { jmsBridgeSchema } from "../../../core/config/schema/jms-bridge.ts";
 import { networkSchema } from "../../../core/config/schema/network.ts";
 import { policySchema } from "../../../core/config/schema/policy.ts";
@@ -27,7 +32,7 @@ function readDocumentedKeys(title: string): Record<string, string> {
 function readSchemaKeys(schema: z.ZodType): Record<string, string> {
   return Object.fromEntries(
     Object.entries(z.toJSONSchema(schema, { io: "input" }).properties ?? {})
-      .filter(([key]) => !isIgnoredKey(key))
+      .filter(([key]) => !(schema === brokerSchema ? isIgnoredBrokerKey(key) : isIgnoredKey(key)))
       .map(([key, property]) => [
         key,
         typeof property === "object" && property.default !== undefined
@@ -61,7 +66,8 @@ test("the activemq.xml example in docs/configuration.md loads without warnings",
   expect(parseValidNetwork(parse(translated)).warnings).toEqual([]);
 });
 
-test("docs/configuration.md lists every ignored connector key", () => {
+test("docs/configuration.md lists every ignored key", () => {
   const chapter = chapters.find((text) => text.startsWith("From an activemq.xml\n"));
-  for (const key of Object.keys(ignoredKeys)) expect(chapter).toContain(`\`${key}\``);
+  for (const key of Object.keys({ ...ignoredKeys, ...ignoredBrokerKeys }))
+    expect(chapter).toContain(`\`${key}\``);
 });

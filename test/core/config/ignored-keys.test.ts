@@ -3,7 +3,7 @@ import { serializeSharedConfig } from "../../../core/config/broker-config.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
 import { ignoredKeys } from "../../../core/config/schema/ignored-keys.ts";
 import { describeConfigWarning } from "../../../core/config/warnings/warning.ts";
-import { aConnector, parseValidNetwork } from "./parse.ts";
+import { aConnector, aNetwork, parseValidNetwork } from "./parse.ts";
 
 /** A typical ActiveMQ value for each ignored key. */
 const written: Readonly<Record<keyof typeof ignoredKeys, unknown>> = {
@@ -23,6 +23,24 @@ const written: Readonly<Record<keyof typeof ignoredKeys, unknown>> = {
   gcSweepTime: 60_000,
   checkDuplicateMessagesOnDuplex: true,
 };
+
+test.for([
+  ["name", "sender", "the key in `brokers`"],
+  ["brokerName", "receiver", "the key in `brokers`"],
+  ["persistent", "false", "durably"],
+  ["useJmx", false, "CloudWatch"],
+  ["persistenceAdapter", { memoryPersistenceAdapter: {} }, "durably"],
+  ["transportConnectors", [{ uri: "tcp://localhost:62002" }], "SQS and SNS"],
+  ["plugins", [{ simpleAuthenticationPlugin: { password: "s3cret" } }], "not enforced"],
+  ["networkConnectorStartAsync", true, "independently"],
+] as const)("the broker key %s is dropped with a warning", ([key, value, reason]) => {
+  const network = parseValidNetwork(aNetwork({ [key]: value }));
+  expect(network).toEqual({
+    ...parseValidNetwork(aNetwork()),
+    warnings: [{ warning: "ignored-broker-key", broker: "us", key }],
+  });
+  expect(network.warnings.map(describeConfigWarning).join()).toContain(reason);
+});
 
 describe("an ignored connector key", () => {
   test.for(Object.entries(written))(
