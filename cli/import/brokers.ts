@@ -85,6 +85,7 @@ function readVersion(element: XmlElement): string | undefined {
 
 function importAttributes({ report }: Draft, { settings }: DraftBroker, element: XmlElement): void {
   const handled = ["brokerName", "name", "schemaLocation", purgeKey];
+  if (findInterceptors(element)) handled.push("useVirtualTopics", "useMirroredQueues");
   Object.assign(settings, copyAttributes(report, element, brokerShape, handled));
   const purgePeriod = findAttribute(element, purgeKey);
   if (purgePeriod)
@@ -102,14 +103,19 @@ function disableDefaultInterceptors(
   { settings }: DraftBroker,
   element: XmlElement,
 ): void {
-  const [interceptors] = findElements(element, "destinationInterceptors");
-  if (!interceptors?.children.length) return;
+  const interceptors = findInterceptors(element);
+  if (!interceptors) return;
   settings.useVirtualTopics = false;
-  delete settings.useMirroredQueues;
   report.add(
     interceptors,
     "changed",
     "useVirtualTopics and useMirroredQueues are off, because this list replaces ActiveMQ's defaults",
+  );
+}
+
+function findInterceptors(broker: XmlElement): XmlElement | undefined {
+  return findElements(broker, "destinationInterceptors").find(
+    ({ children }) => children.length > 0,
   );
 }
 

@@ -158,3 +158,9 @@ test("combines redelivery policies with the closest policy entries", () => {
     },
   ]);
 });
+
+test("does not report useVirtualTopics as carried over when interceptors replace it", () => {
+  const result = importXml(readFixture("activemq/13-prefixed-two-brokers.xml"));
+  expect(result.network.brokers.B1?.useVirtualTopics).toBe(false);
+  expect(listEntries(result)).not.toContain("useVirtualTopics: true");
+});
