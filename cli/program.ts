@@ -12,6 +12,7 @@ import { addWhyCommand } from "./admin/why.ts";
 import { addBridgeCommand } from "./commands/bridge.ts";
 import { addCheckCommand } from "./commands/check.ts";
 import { addDemoCommand } from "./commands/demo.ts";
+import { addImportCommand } from "./commands/import.ts";
 import { addInitCommand } from "./commands/init.ts";
 import { addLocalCommand } from "./commands/local.ts";
 import { addReceiveCommand } from "./commands/receive.ts";
@@ -61,6 +62,7 @@ function createProgram(): Command {
     .addHelpText("after", help)
     .exitOverride();
   addInitCommand(program);
+  addImportCommand(program);
   addCheckCommand(program);
   addDemoCommand(program);
   addLocalCommand(program);

@@ -1,7 +1,12 @@
 import type { DestinationKey } from "../../destination/destination.ts";
 import type { BrokerId, LinkId } from "../../ids.ts";
 import { escapeInvisible } from "../display.ts";
-import { type IgnoredKey, ignoredKeys } from "../schema/ignored-keys.ts";
+import {
+  type IgnoredBrokerKey,
+  type IgnoredKey,
+  ignoredBrokerKeys,
+  ignoredKeys,
+} from "../schema/ignored-keys.ts";
 
 /** A setting that is valid but probably unintended. */
 export type ConfigWarning =
@@ -48,6 +53,11 @@ export type ConfigWarning =
       readonly bridge: string;
       readonly broker: BrokerId;
       readonly destination: DestinationKey;
+    }
+  | {
+      readonly warning: "ignored-broker-key";
+      readonly broker: BrokerId;
+      readonly key: IgnoredBrokerKey;
     }
   | { readonly warning: "bridge-loop"; readonly bridges: readonly string[] }
   | {
@@ -146,6 +156,11 @@ function formatWarning(warning: ConfigWarning): string {
         "drops these echoes, or dead-letters them between queues. If the loop is not " +
         "intended, choose another target, or add it to " +
         "excludedDestinations on the connector that leads back"
+      );
+    case "ignored-broker-key":
+      return (
+        `${warning.broker} sets ${warning.key}, which is ignored: ` +
+        `${ignoredBrokerKeys[warning.key].description}; remove it`
       );
     case "unread-key":
       return (

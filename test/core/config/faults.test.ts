@@ -263,9 +263,9 @@ describe("reports each error with its key path, value and remedy", () => {
       says: "`brokers.us.destinationPolicies.0.networkBridgeFilterFactory` (an object): write `conditionalNetworkBridgeFilterFactory` directly in the policy",
     },
     {
-      rule: "ActiveMQ's brokerName key",
-      input: aNetwork({ brokerName: "east" }),
-      says: '`brokers.us.brokerName` ("east"): the key in `brokers` is the broker\'s name; remove it',
+      rule: "an ignored broker key of the wrong type",
+      input: aNetwork({ useJmx: "east" }),
+      says: '`brokers.us.useJmx` ("east"): must be true or false',
     },
     {
       rule: "a scheme without slashes",
