@@ -43,6 +43,7 @@ const projects: Readonly<Record<string, Project>> = {
     ],
   },
   cli: { timeoutMs: 300_000, slow: ["admin", "bridge-manage", "doctor", "messaging"] },
+  console: { timeoutMs: 180_000, slow: ["pages", "local-network"] },
   examples: { timeoutMs: 300_000, slow: ["examples"] },
   package: { timeoutMs: 600_000, slow: ["*"] },
   compat: { timeoutMs: 300_000 },

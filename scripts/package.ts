@@ -1,6 +1,7 @@
 /** Builds the npm package into `dist`. npm runs this before packing and for a git install. */
 import { rm } from "node:fs/promises";
 import { packageFile } from "../infra/package-files.ts";
+import { buildConsole } from "./package/console.ts";
 import { buildDeclarations } from "./package/declarations.ts";
 import { buildEmulators } from "./package/emulators.ts";
 import { buildLambdaAssets } from "./package/lambda-assets.ts";
@@ -8,4 +9,10 @@ import { buildLibrary } from "./package/library.ts";
 
 process.chdir(packageFile("."));
 await rm("dist", { recursive: true, force: true });
-await Promise.all([buildLibrary(), buildEmulators(), buildLambdaAssets(), buildDeclarations()]);
+await Promise.all([
+  buildLibrary(),
+  buildEmulators(),
+  buildConsole(),
+  buildLambdaAssets(),
+  buildDeclarations(),
+]);

@@ -1,4 +1,6 @@
 import { type Command, Option } from "commander";
+import type { RunningConsole } from "../../console/server.ts";
+import { startLocalConsole } from "../admin/console.ts";
 import { createIntegerParser, defaultPort, maxPort } from "../arguments.ts";
 import { checkEnvironmentFile, writeEnvironmentFile } from "../environment-file.ts";
 import { startLocalNetwork } from "../local-network.ts";
@@ -15,6 +17,7 @@ interface LocalFlags {
   readonly port: number;
   readonly broker?: string;
   readonly writeEnv?: string;
+  readonly console: boolean;
   readonly verbose?: boolean;
   readonly json?: boolean;
 }
@@ -39,6 +42,7 @@ export function addLocalCommand(program: Command): void {
     )
     .option("-b, --broker <name>", "broker that the environment points to (default: the first)")
     .option("--write-env <file>", "write the environment to a file when the network is ready")
+    .option("--no-console", "do not serve the web console")
     .addOption(new Option("--verbose", "show the brokers' logs and metrics").conflicts("json"))
     .option("--json", "print one line of JSON when the network is ready")
     .addHelpText("after", examples)
@@ -69,6 +73,7 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
     logLevel: flags.verbose ? "INFO" : "ERROR",
     onDeadLetter: (line) => printStatus(`warning: ${escapeLine(line)}`),
   });
+  let webConsole: RunningConsole | undefined;
   try {
     const pending = await network.waitForRouting();
     if (pending.length > 0)
@@ -78,13 +83,16 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
       );
     const shutdown = waitForShutdownSignal();
     const summary = summarizeNetwork(config, network, broker);
+    if (flags.console) webConsole = await startLocalConsole(config, summary.environment);
     if (flags.writeEnv !== undefined) writeEnvironmentFile(flags.writeEnv, summary.environment);
     const report = pending.length > 0 ? { ...summary, pending } : summary;
-    print(flags.json ? toJson(report) : formatSummary(summary));
+    print(flags.json ? toJson({ ...report, consoleUrl: webConsole?.url }) : formatSummary(summary));
+    if (webConsole && !flags.json) print(`Web console: ${webConsole.url}\n`);
     const state = pending.length === 0 ? "ready" : "running";
     printStatus(`Network ${config.network} is ${state}. Press Ctrl-C to stop.`);
     await shutdown;
   } finally {
+    await webConsole?.stop();
     await network.stop();
   }
 }

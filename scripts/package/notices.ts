@@ -11,9 +11,13 @@ interface Manifest {
 }
 
 /** Writes the licence and notice files of every package in a bundle next to that bundle. */
-export async function writeNotices(folder: string, metafile: Metafile): Promise<void> {
+export async function writeNotices(
+  folder: string,
+  metafile: Metafile,
+  extraPackageFolders: readonly string[] = [],
+): Promise<void> {
   const packagesByText = new Map<string, Set<string>>();
-  for (const packageFolder of listBundledPackages(metafile)) {
+  for (const packageFolder of [...listBundledPackages(metafile), ...extraPackageFolders]) {
     const manifest: Manifest = JSON.parse(
       await readFile(join(packageFolder, "package.json"), "utf8"),
     );

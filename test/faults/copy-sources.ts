@@ -11,6 +11,7 @@ const folders = [
   "bridge",
   "local",
   "cli",
+  "console",
   "bench",
   "scripts",
   "docs",

@@ -1,0 +1,79 @@
+import type { Command } from "commander";
+import type { RunningConsole } from "../../console/server.ts";
+import type { Network } from "../../core/config/network.ts";
+import { createIntegerParser } from "../arguments.ts";
+import { openAdmin } from "../connection.ts";
+import { print, printStatus, toJson } from "../output.ts";
+import { waitForShutdownSignal } from "../shutdown.ts";
+import { type AdminFlags, abandonPendingCalls, addAdminOptions } from "./command.ts";
+
+interface ConsoleFlags extends AdminFlags {
+  readonly consolePort?: number;
+  readonly readOnly?: boolean;
+  readonly refresh?: number;
+  readonly maxQueues?: number;
+}
+
+const help = `
+The console listens on 127.0.0.1 and uses your AWS credentials. Open the address that it prints,
+which contains a token for this run. "spanmq local" serves a console too.
+
+Examples:
+  spanmq console
+  spanmq console --read-only --console-port 8161
+  spanmq console --network orders --broker us --region us-east-1`;
+
+export function addConsoleCommand(program: Command): void {
+  const command = program
+    .command("console")
+    .description("watch and operate a network in your browser")
+    .option(
+      "--console-port <port>",
+      "port to listen on (default: a free one)",
+      createIntegerParser(0, 65_535),
+    )
+    .option("--read-only", "refuse to send, purge, redrive, start, stop and pause")
+    .option(
+      "--refresh <seconds>",
+      "time between refreshes (default: 15, or 3 with --local)",
+      createIntegerParser(1, 3_600),
+    )
+    .option(
+      "--max-queues <count>",
+      "queues to measure per broker on each refresh (default: 20)",
+      createIntegerParser(0, 10_000),
+    )
+    .action(runConsole);
+  addAdminOptions(command, help);
+}
+
+/** Serves the console of `spanmq local`. `env` points the admin API at the emulators. */
+export async function startLocalConsole(
+  config: Network,
+  env: Readonly<Record<string, string>>,
+): Promise<RunningConsole> {
+  const { connectAdmin } = await import("../../admin/connect.ts");
+  const { startConsole } = await import("../../console/server.ts");
+  const brokers = config.brokers.map(({ id, region }) => ({ broker: id, region }));
+  const admin = await connectAdmin({ network: config.network, brokers, env });
+  return startConsole(admin, { port: 0, readOnly: false, local: true });
+}
+
+async function runConsole(flags: ConsoleFlags): Promise<void> {
+  const { consolePort: port = 0, readOnly = false, local = false, refresh, maxQueues } = flags;
+  const admin = await openAdmin(flags);
+  const { startConsole } = await import("../../console/server.ts");
+  const { url, stop } = await startConsole(admin, {
+    port,
+    readOnly,
+    local,
+    refreshSeconds: refresh,
+    maxQueues,
+  });
+  const shutdown = waitForShutdownSignal();
+  print(flags.json ? toJson({ network: admin.network, url, readOnly }) : url);
+  printStatus(`Open this address for the console of ${admin.network}. Press Ctrl-C to stop.`);
+  await shutdown;
+  await stop();
+  abandonPendingCalls();
+}

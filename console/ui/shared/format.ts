@@ -1,0 +1,31 @@
+export type Tone = "ok" | "warning" | "error" | "neutral";
+
+export function formatCount(count: number, noun: string): string {
+  return `${count.toLocaleString()} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+export function formatTime(epochMs: number): string {
+  return new Date(epochMs).toLocaleTimeString(undefined, { hourCycle: "h23" });
+}
+
+export function truncate(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length - 1)}…` : text;
+}
+
+/** Spells out control characters, and those that would reorder the text around them. */
+export function revealControls(text: string): string {
+  return text.replace(
+    /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** Chooses the colour for the state of a link or bridge. */
+export function getStateTone(state: string): Tone {
+  if (state === "started" || state === "running") return "ok";
+  return ["starting", "paused", "unknown"].includes(state) ? "warning" : "error";
+}
+
+export function sumBy<T>(items: readonly T[], getValue: (item: T) => number): number {
+  return items.reduce((sum, item) => sum + getValue(item), 0);
+}

@@ -1,0 +1,103 @@
+import { createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import { call, type Input, type OperationName, type Output } from "./api.ts";
+
+export interface RequestState<T> {
+  readonly data?: T | undefined;
+  readonly error?: string;
+  readonly isLoading: boolean;
+}
+
+export interface Task<T> extends RequestState<T> {
+  /** Aborts the previous run. Leaving the page aborts a run too. */
+  readonly run: (work: (signal: AbortSignal) => Promise<T>) => void;
+  readonly reset: () => void;
+}
+
+export const SettingsContext = createContext<Output<"settings"> | undefined>(undefined);
+
+const refreshEvent = "spanmq-refresh";
+
+export function useSettings(): Output<"settings"> {
+  const settings = useContext(SettingsContext);
+  if (!settings) throw new Error("The console's settings have not been loaded.");
+  return settings;
+}
+
+export function refreshAll(): void {
+  document.dispatchEvent(new Event(refreshEvent));
+}
+
+/**
+ * Repeats an operation while the tab is visible, and keeps the last result if a repeat fails.
+ * Never poll an operation that receives messages: that would raise their receive counts.
+ */
+export function usePolling<Name extends OperationName>(
+  name: Name,
+  input: Input<Name>,
+): RequestState<Output<Name>> {
+  const { refreshSeconds } = useSettings();
+  const [state, setState] = useState<RequestState<Output<Name>>>({ isLoading: true });
+  const inputJson = JSON.stringify(input);
+  useEffect(() => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    let timer: number | undefined;
+    let isRunning = false;
+    let isRepeatDue = false;
+
+    async function poll(): Promise<void> {
+      isRepeatDue = isRunning;
+      if (isRunning || document.hidden || signal.aborted) return;
+      clearTimeout(timer);
+      isRunning = true;
+      const result = await settle(() => call(name, JSON.parse(inputJson), signal));
+      isRunning = false;
+      if (signal.aborted) return;
+      setState(({ data }) => ({ data, ...result }));
+      timer = window.setTimeout(() => void poll(), isRepeatDue ? 0 : refreshSeconds * 1_000);
+    }
+
+    for (const event of [refreshEvent, "visibilitychange"])
+      document.addEventListener(event, () => void poll(), { signal });
+    setState({ isLoading: true });
+    void poll();
+    return () => controller.abort();
+  }, [name, inputJson, refreshSeconds]);
+  return state;
+}
+
+/** Tracks work that the operator starts. `onOpen` also runs once when the component appears. */
+export function useTask<T>(onOpen?: (signal: AbortSignal) => Promise<T>): Task<T> {
+  const [state, setState] = useState<RequestState<T>>({ isLoading: onOpen !== undefined });
+  const controller = useRef<AbortController>();
+
+  function run(work: (signal: AbortSignal) => Promise<T>): void {
+    controller.current?.abort();
+    controller.current = new AbortController();
+    const { signal } = controller.current;
+    setState({ isLoading: true });
+    void settle(() => work(signal)).then((result) => {
+      if (!signal.aborted) setState(result);
+    });
+  }
+
+  function reset(): void {
+    controller.current?.abort();
+    setState({ isLoading: false });
+  }
+
+  useEffect(() => {
+    if (onOpen) run(onOpen);
+    return () => controller.current?.abort();
+  }, []);
+  return { ...state, run, reset };
+}
+
+async function settle<T>(work: () => Promise<T>): Promise<RequestState<T>> {
+  try {
+    return { data: await work(), isLoading: false };
+  } catch (error) {
+    return { error: (error as Error).message, isLoading: false };
+  }
+}

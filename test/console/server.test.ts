@@ -1,0 +1,144 @@
+import { once } from "node:events";
+import { request } from "node:http";
+import { text } from "node:stream/consumers";
+import { expect, test, vi } from "vitest";
+import { createAdmin } from "../../admin/connect.ts";
+import { DepthHistory } from "../../console/depth-history.ts";
+import { startConsole } from "../../console/server.ts";
+import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
+import { serve } from "./serve.ts";
+
+const network = toNetwork([
+  createFakeBroker(
+    { network: "n", brokers: { us: { region, queues: ["a", "A", "ab"] } } },
+    "us",
+    () => ({}),
+  ),
+]);
+const admin = createAdmin(network);
+const queue = { broker: "us", destination: "queue://a" };
+const deadLetters = { broker: "us", queue: "system" };
+
+test.for<[Record<string, string>, number]>([
+  [{}, 200],
+  [{ host: "localhost:9000", origin: "http://localhost:9000" }, 200],
+  [{ authorization: "" }, 401],
+  [{ authorization: `Bearer ${"x".repeat(32)}` }, 401],
+  [{ host: "other.invalid", origin: "http://other.invalid" }, 403],
+  [{ host: "localhost.other.invalid" }, 403],
+  [{ origin: "http://other.invalid" }, 403],
+  [{ origin: "http://127.0.0.1:1" }, 403],
+  [{ origin: "null" }, 403],
+  [{ "content-length": "5000000" }, 413],
+])("answers the headers %j with %i", async ([headers, status]) => {
+  const purge = vi.fn(async () => ({ purged: 1 }));
+  const url = await serve({ ...admin, purge });
+  expect(await post(url, "purge", queue, headers)).toMatchObject({ status });
+  expect(purge).toHaveBeenCalledTimes(status === 200 ? 1 : 0);
+});
+
+test("refuses the token of another run", async () => {
+  const [first, second] = [new URL(await serve(admin)), new URL(await serve(admin))];
+  expect(await post(`${second.origin}/${first.hash}`, "status", {})).toMatchObject({ status: 401 });
+});
+
+test.for(
+  Object.entries({
+    send: { ...queue, body: "", options: {} },
+    purge: queue,
+    purgeDeadLetters: deadLetters,
+    redrive: deadLetters,
+    startLink: { link: "us:us-eu" },
+    stopLink: { link: "us:us-eu" },
+    commandBridge: { bridge: "mail", command: "pause" },
+  }),
+)("refuses %s when read-only", async ([name, input]) => {
+  const open = vi.fn();
+  const url = await serve(createAdmin({ ...network, open }), { readOnly: true });
+  expect(await post(url, name, input)).toMatchObject({ status: 403 });
+  expect(open).not.toHaveBeenCalled();
+});
+
+test.for<[string, unknown, number, string]>([
+  ["status", undefined, 400, "expected object"],
+  ["browse", { ...queue, limit: 101 }, 400, "limit"],
+  ["redrive", { ...deadLetters, id: "only-this" }, 400, '"id"'],
+  ["commandBridge", { bridge: "mail", command: "constructor" }, 400, "command"],
+  ["constructor", {}, 404, "no such address"],
+  ["listDestinations", { broker: "eu", offset: 0, limit: 1 }, 422, "use one of us"],
+])("explains what is wrong with %s %j", async ([name, input, status, error]) => {
+  expect(await post(await serve(admin), name, input)).toEqual({
+    status,
+    body: { error: expect.stringContaining(error) },
+  });
+});
+
+test("serves the page with a content security policy, and no other files", async () => {
+  const url = await serve(admin);
+  const page = await fetch(url);
+  expect(page.headers.get("content-security-policy")).toContain("default-src 'none'");
+  expect(await page.text()).toContain("<title>SpanMQ console");
+  expect((await fetch(new URL("/package.json", url))).status).toBe(404);
+});
+
+test.for(["queue://a", "queue://A"])("tells %s from similar names", async (destination) => {
+  const { body } = await post(await serve(admin), "getDestination", { destination });
+  expect(body).toMatchObject({ items: [{ destination, history: [{ messages: 0 }] }] });
+});
+
+test("aborts a redrive when it stops", async () => {
+  const started = Promise.withResolvers<AbortSignal>();
+  const redrive: typeof admin.redrive = async ({ signal = new AbortController().signal }) => {
+    started.resolve(signal);
+    await once(signal, "abort");
+    return { redriven: 0, failed: [], newer: 0, complete: false };
+  };
+  const { url, stop } = await startConsole(
+    { ...admin, redrive },
+    { port: 0, readOnly: false, local: true },
+  );
+  const response = post(url, "redrive", deadLetters).catch(() => "closed");
+  const signal = await started.promise;
+  expect(signal.aborted).toBe(false);
+  await stop();
+  expect([signal.aborted, await response]).toEqual([true, "closed"]);
+});
+
+test("keeps the latest 360 depths of the latest 1,000 queues", () => {
+  const history = new DepthHistory();
+  const depth = { waiting: 1, inFlight: 2, delayed: 3 };
+  for (let second = 0; second < 400; second += 1)
+    history.record(
+      [
+        { ...queue, depth },
+        { ...queue, depth },
+      ],
+      second * 1_000,
+    );
+  expect(history.read(queue)[0]).toEqual({ at: 40_000, messages: 6 });
+  history.record(
+    Array.from({ length: 1_000 }, (_, index) => ({
+      broker: "us",
+      destination: `q${index}`,
+      depth,
+    })),
+    0,
+  );
+  expect(history.read(queue)).toEqual([]);
+});
+
+/** Always connects to `url`, whatever the Host header says. */
+async function post(
+  url: string,
+  name: string,
+  input: unknown,
+  headers: Record<string, string> = {},
+): Promise<{ status: number; body: unknown }> {
+  const authorization = `Bearer ${url.split("#token=")[1]}`;
+  const sent = request(new URL(`/api/${name}`, url), {
+    method: "POST",
+    headers: { authorization, ...headers },
+  });
+  const [response] = await once(sent.end(JSON.stringify(input)), "response");
+  return { status: response.statusCode, body: JSON.parse(await text(response)) };
+}
