@@ -23,6 +23,7 @@ export interface DemoContext {
 export async function openContext(
   network: RunningNetwork,
   log: (line: string) => void,
+  networkName = "orders",
 ): Promise<DemoContext> {
   function at(broker: BrokerName): Addresses {
     const location = network.brokers.find(({ id }) => id === broker);
@@ -30,11 +31,11 @@ export async function openContext(
       throw new Error(
         `The demo needs broker ${broker}. Restore examples/two-regions/network.jsonc.`,
       );
-    return getBrokerAddresses("orders", location, sha256);
+    return getBrokerAddresses(networkName, location, sha256);
   }
   function connectTo(broker: BrokerName): Promise<Connection> {
     return connect({
-      network: "orders",
+      network: networkName,
       broker,
       env: network.environmentFor(at(broker).location.region),
     });

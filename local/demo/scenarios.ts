@@ -19,8 +19,9 @@ const observationMs = 1_000;
 export async function runScenarios(
   network: RunningNetwork,
   log: (line: string) => void,
+  networkName?: string,
 ): Promise<Check[]> {
-  const context = await openContext(network, log);
+  const context = await openContext(network, log, networkName);
   try {
     const checks: Check[] = [];
     for (const scenario of [replicateTopic, shareQueues, forwardBacklog, usePlainSdk])

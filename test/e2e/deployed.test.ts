@@ -3,8 +3,8 @@ import { InvokeCommand } from "@aws-sdk/client-lambda";
 import { ListSubscriptionsByTopicCommand, PublishCommand } from "@aws-sdk/client-sns";
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { parse } from "jsonc-parser";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { connectAdmin } from "../../admin/index.ts";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { connectAdmin, type DoctorCheck } from "../../admin/index.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
@@ -14,12 +14,17 @@ import { countMessages, createBodies, waitUntil } from "../../local/demo/context
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import { runScenarios } from "../../local/demo/scenarios.ts";
 import { createStage } from "../local/scenes/stage.ts";
-import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
+import { getNetworkNames, regions, type Variables } from "../support/e2e/account.ts";
+import { type Cloud, openConfirmedCloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
 import { listDeployedResources } from "../support/e2e/deployed-resources.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { connectorsTo, createDeployedContext, scenes } from "../support/e2e/scenes.ts";
 
-const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
+// `npm run e2e:aws` sets these after confirmation. Without them, the suite starts an emulator.
+const { SPANMQ_E2E_RUN: run, SPANMQ_E2E_ACCOUNT: confirmedAccount } = process.env;
+const [network, aloneNetwork] = getNetworkNames(run ?? "orders");
+if (run) vi.setConfig({ testTimeout: 60 * 60_000 });
+
 type BrokerName = keyof typeof regions;
 
 const example: NetworkInput = parse(
@@ -34,6 +39,7 @@ const bridge = {
   target: { broker: "eu", destination: "queue://archive.out" },
   qualityOfServiceMode: "ONCE_AND_ONLY_ONCE",
 } as const;
+example.network = network;
 example.jmsBridges = [bridge];
 
 /** The example plus one connector, one destination and the connectors that the scenes need. */
@@ -75,6 +81,10 @@ describe("the example deployed by the CDK, with each function in its own process
   let skipReason: string | undefined;
 
   beforeAll(async () => {
+    if (run && confirmedAccount) {
+      cloud = await openConfirmedCloud({ id: confirmedAccount, env: process.env as Variables });
+      return;
+    }
     const prepared = await prepareMiniStack(process.env);
     if ("why" in prepared) {
       skipReason = prepared.why;
@@ -89,7 +99,8 @@ describe("the example deployed by the CDK, with each function in its own process
   afterEach(({ task }) => {
     if (task.result?.state !== "fail") return;
     skipReason = "the step before it failed";
-    throw new Error(cloud.readLogTail()); // Reported in addition to the test's own error.
+    const log = cloud.readLogTail();
+    if (log) throw new Error(log); // Reported in addition to the test's own error.
   });
 
   const getLocation = (broker: BrokerName) => ({
@@ -97,7 +108,7 @@ describe("the example deployed by the CDK, with each function in its own process
     region: regions[broker],
     account: cloud.account,
   });
-  const at = (broker: BrokerName) => getBrokerAddresses("orders", getLocation(broker), sha256);
+  const at = (broker: BrokerName) => getBrokerAddresses(network, getLocation(broker), sha256);
   const running = () => ({ ...cloud, brokers: [getLocation("us"), getLocation("eu")] });
   const getSqs = (broker: BrokerName) => cloud.clientsFor(regions[broker]).sqs;
   const sendToUs = async (queue: string, texts: readonly string[]) => {
@@ -125,29 +136,45 @@ describe("the example deployed by the CDK, with each function in its own process
       ResourceProperties: { slice: JSON.stringify(stored?.value.slice) },
     };
     const invoke = new InvokeCommand({
-      FunctionName: `spanmq-orders-${broker}-deployment`,
+      FunctionName: `spanmq-${network}-${broker}-deployment`,
       Payload: JSON.stringify(event),
     });
     const { Payload } = await lambda.send(invoke);
     return JSON.parse(Payload?.transformToString() ?? "{}").errorMessage;
   };
-  const openBridge = async () => {
-    const env = cloud.environmentFor(regions.us);
-    return (await connectAdmin({ network: "orders", broker: "us", env })).getBridge(bridge.name);
-  };
-  const destroy = (broker: BrokerName) => cloud.destroy(assembly, `spanmq-orders-${broker}`);
+  const openAdmin = () =>
+    connectAdmin({ network, broker: "us", env: cloud.environmentFor(regions.us), timeoutMs });
+  const openBridge = async () => (await openAdmin()).getBridge(bridge.name);
+  const destroy = (broker: BrokerName) => cloud.destroy(assembly, `spanmq-${network}-${broker}`);
   const listAllResources = async () => [
-    ...(await listDeployedResources(cloud, "orders", regions.us)),
-    ...(await listDeployedResources(cloud, "orders", regions.eu)),
+    ...(await listDeployedResources(cloud.clientsFor(regions.us), network)),
+    ...(await listDeployedResources(cloud.clientsFor(regions.eu), network)),
   ];
+  /** AWS's listings can show a resource for a minute after its deletion. */
+  const expectNoResources = () =>
+    expect
+      .poll(async () => (await listAllResources()).flatMap(({ names }) => names), {
+        timeout: timeoutMs,
+        interval: 3_000,
+      })
+      .toEqual([]);
 
   test("passes every check of the demo", async () => {
     await cloud.bootstrap(Object.values(regions));
     assembly = await cloud.deploy(example);
-    const checks = await runScenarios(running(), () => {});
+    const checks = await runScenarios(running(), () => {}, network);
     expect(checks.map(({ name, actual }) => [name, actual])).toEqual(
       checks.map(({ name, expected }) => [name, expected]),
     );
+  });
+
+  test("passes every check of doctor, with a latency for each link", async () => {
+    const { checks } = await (await openAdmin()).doctor({ timeoutMs });
+    // A real account may have a low Lambda quota.
+    const isExpected = ({ kind, result }: DoctorCheck) =>
+      result === "ok" || (kind === "concurrency" && result === "warning");
+    expect(checks.filter((check) => !isExpected(check))).toEqual([]);
+    expect(checks.filter(({ latencyMs = 0 }) => latencyMs > 0)).toHaveLength(4);
   });
 
   test("moves a message over a JMS bridge, and stops the bridge", async () => {
@@ -175,7 +202,7 @@ describe("the example deployed by the CDK, with each function in its own process
   });
 
   test("passes the same two-broker scenes as the local runtime", async () => {
-    const ground = createDeployedContext(cloud, "orders", (at) =>
+    const ground = createDeployedContext(cloud, network, (at) =>
       getLocation(at === "a" ? "us" : "eu"),
     );
     const failed = (scene: string) => (error: unknown) => `${scene} ${error}`;
@@ -211,7 +238,7 @@ describe("the example deployed by the CDK, with each function in its own process
     );
     // Invoke the function directly. After a failed Delete, CloudFormation keeps the resources that
     // the custom resource depends on, but MiniStack deletes them.
-    const refusal = /^broker us still holds messages.*: spanmq-orders-us-q-orders-left \(1\)\./;
+    const refusal = /^broker us still holds messages.*: spanmq-\w+-us-q-orders-left \(1\)\./;
     let errorMessage = "";
     // Messages that the scenes parked may still be in transit.
     await waitUntil(async () => {
@@ -229,7 +256,7 @@ describe("the example deployed by the CDK, with each function in its own process
       expect(names, service).not.toEqual([]);
     await destroy("us");
     await destroy("eu");
-    for (const { service, names } of await listAllResources()) expect(names, service).toEqual([]);
+    await expectNoResources();
   });
 
   test("C12 redeploys under the same names, and leaves no resources when eu is destroyed first", async () => {
@@ -242,23 +269,23 @@ describe("the example deployed by the CDK, with each function in its own process
     await waitUntil(async () => (await countEvents()) === 0, timeoutMs);
     await destroy("eu");
     await destroy("us");
-    for (const { service, names } of await listAllResources()) expect(names, service).toEqual([]);
+    await expectNoResources();
   });
 
   test("reports the remaining messages through cdk destroy", async () => {
     const alone = await cloud.deploy({
-      network: "alone",
+      network: aloneNetwork,
       brokers: { us: { region: regions.us, queues: ["kept"] } },
     });
-    const kept = getBrokerAddresses("alone", getLocation("us"), sha256);
+    const kept = getBrokerAddresses(aloneNetwork, getLocation("us"), sha256);
     await getSqs("us").send(
       new SendMessageCommand({
         QueueUrl: kept.queueUrl(kept.queue("kept")),
         MessageBody: "still here",
       }),
     );
-    await expect(cloud.destroy(alone, "spanmq-alone-us")).rejects.toThrow(
-      /broker us still holds messages.*: spanmq-alone-us-q-kept \(1\)\./,
+    await expect(cloud.destroy(alone, `spanmq-${aloneNetwork}-us`)).rejects.toThrow(
+      /broker us still holds messages.*: spanmq-\w+alone-us-q-kept \(1\)\./,
     );
   });
 });

@@ -3,13 +3,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import type { RunningNetwork } from "../../../local/demo/context.ts";
-import { clientsFor, environmentFor } from "../../../local/endpoints.ts";
+import {
+  type Account,
+  type AccountClients,
+  createClients,
+  getEmulatorVariables,
+} from "./account.ts";
 import { runCommand } from "./command.ts";
-import { startMiniStack } from "./ministack.ts";
+import { type MiniStack, startMiniStack } from "./ministack.ts";
 
 /** An AWS account, real or emulated, to which tests deploy networks with the CDK CLI. */
-export interface Cloud extends Pick<RunningNetwork, "clientsFor" | "environmentFor"> {
+export interface Cloud extends Pick<RunningNetwork, "environmentFor"> {
   readonly account: string;
+  clientsFor(region: string): AccountClients;
   bootstrap(regions: readonly string[]): Promise<void>;
   /**
    * Deploys all brokers and returns the path of the cloud assembly, which `destroy` needs.
@@ -22,48 +28,39 @@ export interface Cloud extends Pick<RunningNetwork, "clientsFor" | "environmentF
   deployStack(assembly: string, stack: string): Promise<void>;
   /** Destroys one broker's stack. */
   destroy(assembly: string, stack: string): Promise<void>;
-  /** Sends a raw HTTP request to a service whose SDK is not installed. Returns the body. */
-  sendRequest(
-    region: string,
-    service: string,
-    path: string,
-    request?: PlainRequest,
-  ): Promise<string>;
-  /** Returns the last lines of the emulator's log. */
-  readLogTail(): string;
+  /** Returns the last lines of the emulator's log, if this process started one. */
+  readLogTail(): string | undefined;
   stop(): Promise<void>;
 }
-
-type PlainRequest = Pick<RequestInit, "method" | "body"> & {
-  readonly headers?: Readonly<Record<string, string>>;
-};
-
-/** Shortens the wait for queue depths, which never lag on MiniStack. */
-const contextFlags = ["--context", "spanmq:depthLagSeconds=3"];
-const deployFlags = ["--require-approval", "never", ...contextFlags];
 
 /** Starts MiniStack, an AWS emulator with CloudFormation and Lambda, as the account. */
 export async function startMiniStackCloud(command: string): Promise<Cloud> {
   // Inside the repository, package.json would make Node load MiniStack's workers as ES modules.
   const folder = await mkdtemp(join(tmpdir(), "spanmq-"));
   const ministack = await startMiniStack(command, folder);
-  const { endpoint } = ministack;
-  const endpoints = {
-    sqs: endpoint,
-    sns: endpoint,
-    dynamodb: endpoint,
-    ssm: endpoint,
-    lambda: endpoint,
-  };
+  const env = getEmulatorVariables(ministack.endpoint, folder);
+  return createCloud({ id: "000000000000", env }, folder, ministack);
+}
+
+/** Uses the account that `npm run e2e:aws` has had confirmed. That command cleans up. */
+export async function openConfirmedCloud(account: Account): Promise<Cloud> {
+  return createCloud(account, await mkdtemp(join(tmpdir(), "spanmq-")));
+}
+
+function createCloud(
+  { id: account, env: variables }: Account,
+  folder: string,
+  ministack?: MiniStack,
+): Cloud {
+  const isEmulated = Boolean(variables.AWS_ENDPOINT_URL);
+  // Queue depths never lag on an emulator, so the wait for them can be short.
+  const contextFlags = isEmulated ? ["--context", "spanmq:depthLagSeconds=3"] : [];
+  const deployFlags = ["--require-approval", "never", ...contextFlags];
   const env = {
-    ...environmentFor(endpoints, "us-east-1"),
-    AWS_ENDPOINT_URL: endpoint,
+    ...variables,
     TMPDIR: folder,
-    // Keeps the emulated account out of the user's CDK account cache.
-    CDK_HOME: folder,
     CDK_DISABLE_VERSION_CHECK: "1",
     CDK_DISABLE_CLI_TELEMETRY: "true",
-    AWS_EC2_METADATA_DISABLED: "true",
     NO_COLOR: "1",
   };
   const stopping = new AbortController();
@@ -71,17 +68,26 @@ export async function startMiniStackCloud(command: string): Promise<Cloud> {
     await runCommand("cdk", [...args, "--no-notices", "--no-version-reporting"], {
       env,
       signal: stopping.signal,
+      timeoutMs: (ministack ? 4 : 40) * 60_000,
     });
   };
-  const account = "000000000000";
+  const clients = new Map<string, AccountClients>();
+  function clientsFor(region: string): AccountClients {
+    const cached = clients.get(region) ?? createClients(variables, region);
+    clients.set(region, cached);
+    return cached;
+  }
   const assemblies = new Map<NetworkInput, string>();
   return {
     account,
-    clientsFor: (region) => clientsFor(endpoints, region),
-    environmentFor: (region) => environmentFor(endpoints, region),
-    // An empty app keeps the CDK from synthesising the example first.
-    bootstrap: (regions) =>
-      cdk("bootstrap", "--app", "", ...regions.map((region) => `aws://${account}/${region}`)),
+    clientsFor,
+    environmentFor: (region) => ({ ...variables, AWS_REGION: region, AWS_DEFAULT_REGION: region }),
+    bootstrap: async (regions) => {
+      // A real account's bootstrap stack belongs to its owner. The CDK reports a missing one.
+      if (!isEmulated) return;
+      // An empty app keeps the CDK from synthesising the example first.
+      await cdk("bootstrap", "--app", "", ...regions.map((region) => `aws://${account}/${region}`));
+    },
     deploy: async (input) => {
       const cached = assemblies.get(input);
       const assembly = cached ?? join(folder, `assembly-${assemblies.size}`);
@@ -105,23 +111,10 @@ export async function startMiniStackCloud(command: string): Promise<Cloud> {
     },
     deployStack: (assembly, stack) => cdk("deploy", stack, "--app", assembly, ...deployFlags),
     destroy: (assembly, stack) => cdk("destroy", stack, "--app", assembly, "--force"),
-    sendRequest: async (region, service, path, request = {}) => {
-      // MiniStack routes by the credential scope and does not verify the signature.
-      const authorization =
-        `AWS4-HMAC-SHA256 Credential=test/20260101/${region}/${service}/aws4_request, ` +
-        "SignedHeaders=host, Signature=none";
-      const response = await fetch(`${endpoint}${path}`, {
-        ...request,
-        headers: { ...request.headers, authorization },
-      });
-      const text = await response.text();
-      if (!response.ok) throw new Error(`${service} rejected ${path}: ${response.status} ${text}`);
-      return text;
-    },
-    readLogTail: ministack.readLogTail,
+    readLogTail: () => ministack?.readLogTail(),
     stop: async () => {
       stopping.abort();
-      await ministack.stop();
+      await ministack?.stop();
       await rm(folder, { recursive: true, force: true });
     },
   };

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 
-const repository = join(import.meta.dirname, "../../..");
+export const repository = join(import.meta.dirname, "../../..");
 
 /** A PATH with the repository's Node 24 first, for the CDK app and MiniStack's Lambda workers. */
 export const searchPath = `${join(repository, "node_modules/.bin")}${delimiter}${process.env.PATH}`;
@@ -11,19 +11,18 @@ export function lastLines(output: string, count: number): string {
   return output.trimEnd().split("\n").slice(-count).join("\n");
 }
 
-const timeoutMs = 120_000;
-
 export interface CommandOptions {
   readonly env: Readonly<Record<string, string>>;
   /** Aborting kills the command. */
   readonly signal: AbortSignal;
+  readonly timeoutMs?: number;
 }
 
 /** Runs a command and returns stdout plus stderr. On failure, the error has the last lines. */
 export async function runCommand(
   name: string,
   args: readonly string[],
-  { env, signal }: CommandOptions,
+  { env, signal, timeoutMs = 120_000 }: CommandOptions,
 ): Promise<string> {
   const options = {
     cwd: repository,

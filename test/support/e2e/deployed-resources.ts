@@ -1,57 +1,133 @@
-import { paginateListTables } from "@aws-sdk/client-dynamodb";
+import { DeleteLogGroupCommand, paginateDescribeLogGroups } from "@aws-sdk/client-cloudwatch-logs";
+import {
+  DeleteTableCommand,
+  paginateListTables,
+  UpdateTableCommand,
+} from "@aws-sdk/client-dynamodb";
+import {
+  DeleteRoleCommand,
+  DeleteRolePolicyCommand,
+  ListRolePoliciesCommand,
+  paginateListRoles,
+} from "@aws-sdk/client-iam";
 import { paginateListEventSourceMappings, paginateListFunctions } from "@aws-sdk/client-lambda";
-import { paginateListSubscriptions, paginateListTopics } from "@aws-sdk/client-sns";
-import { paginateListQueues } from "@aws-sdk/client-sqs";
-import { paginateDescribeParameters } from "@aws-sdk/client-ssm";
-import type { Cloud } from "./cloud.ts";
+import { paginateListSchedules } from "@aws-sdk/client-scheduler";
+import {
+  DeleteTopicCommand,
+  paginateListSubscriptions,
+  paginateListTopics,
+  UnsubscribeCommand,
+} from "@aws-sdk/client-sns";
+import { DeleteQueueCommand, paginateListQueues } from "@aws-sdk/client-sqs";
+import { DeleteParameterCommand, paginateDescribeParameters } from "@aws-sdk/client-ssm";
+import type { AccountClients } from "./account.ts";
 
-interface ServiceResources {
+interface ResourceKind {
+  /** Returns the name, URL or ARN of every such resource in the region. */
+  list(clients: AccountClients): Promise<(string | undefined)[]>;
+  /** Absent if only CloudFormation deletes this kind. */
+  remove?(clients: AccountClients, name: string): Promise<unknown>;
+}
+
+interface ServiceResources extends Pick<ResourceKind, "remove"> {
   readonly service: string;
   readonly names: readonly string[];
 }
 
-/** Lists, per service, every resource name in a region that has the network's prefix. */
-export async function listDeployedResources(
-  cloud: Cloud,
+/** Lists, per service, every resource in a region whose name has the network's prefix. */
+export function listDeployedResources(
+  clients: AccountClients,
   network: string,
-  region: string,
 ): Promise<readonly ServiceResources[]> {
-  const { sqs, sns, dynamodb, lambda, ssm } = cloud.clientsFor(region);
-  const responses = {
-    queues: await collectPages(paginateListQueues({ client: sqs }, { MaxResults: 1000 })),
-    topics: await collectPages(paginateListTopics({ client: sns }, {})),
-    subscriptions: await collectPages(paginateListSubscriptions({ client: sns }, {})),
-    tables: await collectPages(paginateListTables({ client: dynamodb }, {})),
-    functions: await collectPages(paginateListFunctions({ client: lambda }, {})),
-    mappings: await collectPages(paginateListEventSourceMappings({ client: lambda }, {})),
-    parameters: await collectPages(paginateDescribeParameters({ client: ssm }, {})),
-    schedules: await cloud.sendRequest(region, "scheduler", "/schedules"),
-    logs: await cloud.sendRequest(region, "logs", "/", {
-      method: "POST",
-      headers: describeLogGroups,
-      body: "{}",
-    }),
-    roles: await cloud.sendRequest(region, "iam", "/", {
-      method: "POST",
-      body: new URLSearchParams(listRoles),
-    }),
-  };
-  const prefixed = new RegExp(`(spanmq-|/spanmq/)${network}[-/][^"\\\\<,]*`, "g");
-  const findNames = (response: unknown) => [...new Set(JSON.stringify(response).match(prefixed))];
-  return Object.entries(responses).map(([service, response]) => ({
-    service,
-    names: findNames(response),
-  }));
+  const prefixed = new RegExp(`(^|[:/])spanmq[-/]${network}[-/]`);
+  return Promise.all(
+    Object.entries(kinds).map(async ([service, { list, ...kind }]) => ({
+      ...kind,
+      service,
+      names: (await list(clients)).map(String).filter((name) => prefixed.test(name)),
+    })),
+  );
 }
 
-const describeLogGroups = {
-  "x-amz-target": "Logs_20140328.DescribeLogGroups",
-  "content-type": "application/x-amz-json-1.1",
+export async function collect<Page, Item>(
+  pages: AsyncIterable<Page>,
+  getItems: (page: Page) => readonly Item[] | undefined,
+): Promise<Item[]> {
+  const items: Item[] = [];
+  for await (const page of pages) items.push(...(getItems(page) ?? []));
+  return items;
+}
+
+const kinds: Readonly<Record<string, ResourceKind>> = {
+  subscriptions: {
+    list: ({ sns }) =>
+      collect(paginateListSubscriptions({ client: sns }, {}), (page) =>
+        page.Subscriptions?.map(({ SubscriptionArn }) => SubscriptionArn),
+      ),
+    remove: ({ sns }, SubscriptionArn) => sns.send(new UnsubscribeCommand({ SubscriptionArn })),
+  },
+  topics: {
+    list: ({ sns }) =>
+      collect(paginateListTopics({ client: sns }, {}), (page) =>
+        page.Topics?.map(({ TopicArn }) => TopicArn),
+      ),
+    remove: ({ sns }, TopicArn) => sns.send(new DeleteTopicCommand({ TopicArn })),
+  },
+  queues: {
+    list: ({ sqs }) =>
+      collect(paginateListQueues({ client: sqs, pageSize: 1000 }, {}), (page) => page.QueueUrls),
+    remove: ({ sqs }, QueueUrl) => sqs.send(new DeleteQueueCommand({ QueueUrl })),
+  },
+  tables: {
+    list: ({ dynamodb }) =>
+      collect(paginateListTables({ client: dynamodb }, {}), (page) => page.TableNames),
+    remove: async ({ dynamodb }, TableName) => {
+      await dynamodb.send(new UpdateTableCommand({ TableName, DeletionProtectionEnabled: false }));
+      await dynamodb.send(new DeleteTableCommand({ TableName }));
+    },
+  },
+  functions: {
+    list: ({ lambda }) =>
+      collect(paginateListFunctions({ client: lambda }, {}), (page) =>
+        page.Functions?.map(({ FunctionName }) => FunctionName),
+      ),
+  },
+  mappings: {
+    list: ({ lambda }) =>
+      collect(paginateListEventSourceMappings({ client: lambda }, {}), (page) =>
+        page.EventSourceMappings?.map(({ EventSourceArn }) => EventSourceArn),
+      ),
+  },
+  parameters: {
+    list: ({ ssm }) =>
+      collect(paginateDescribeParameters({ client: ssm, pageSize: 50 }, {}), (page) =>
+        page.Parameters?.map(({ Name }) => Name),
+      ),
+    remove: ({ ssm }, Name) => ssm.send(new DeleteParameterCommand({ Name })),
+  },
+  schedules: {
+    list: ({ scheduler }) =>
+      collect(paginateListSchedules({ client: scheduler }, {}), (page) =>
+        page.Schedules?.map(({ Name, Target }) => `${Name} (to ${Target?.Arn})`),
+      ),
+  },
+  logs: {
+    list: ({ logs }) =>
+      collect(paginateDescribeLogGroups({ client: logs }, {}), (page) =>
+        page.logGroups?.map(({ logGroupName }) => logGroupName),
+      ),
+    remove: ({ logs }, logGroupName) => logs.send(new DeleteLogGroupCommand({ logGroupName })),
+  },
+  roles: {
+    list: ({ iam }) =>
+      collect(paginateListRoles({ client: iam }, {}), (page) =>
+        page.Roles?.map(({ RoleName }) => RoleName),
+      ),
+    remove: async ({ iam }, RoleName) => {
+      const { PolicyNames = [] } = await iam.send(new ListRolePoliciesCommand({ RoleName }));
+      for (const PolicyName of PolicyNames)
+        await iam.send(new DeleteRolePolicyCommand({ RoleName, PolicyName }));
+      await iam.send(new DeleteRoleCommand({ RoleName }));
+    },
+  },
 };
-const listRoles = { Action: "ListRoles", Version: "2010-05-08", MaxItems: "1000" };
-
-async function collectPages<T>(pages: AsyncIterable<T>): Promise<readonly T[]> {
-  const found: T[] = [];
-  for await (const page of pages) found.push(page);
-  return found;
-}

@@ -1,0 +1,70 @@
+import { ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { createDirectory, runCli } from "./run-cli.ts";
+
+vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
+vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
+
+const configuration: NetworkInput = {
+  network: "net",
+  brokers: {
+    us: {
+      region: "us-east-1",
+      queues: [{ name: "orders", arn: "arn:aws:sqs:us-east-1:111122223333:legacy" }],
+      topics: [{ name: "news", arn: "arn:aws:sns:us-east-1:111122223333:news" }],
+    },
+    eu: { region: "eu-west-1" },
+  },
+  links: ["us <-> eu"],
+};
+const cwd = createDirectory({
+  "network.jsonc": configuration,
+  "next.jsonc": {
+    ...configuration,
+    brokers: { ...configuration.brokers, ap: { region: "ap-south-1" } },
+  },
+});
+let network: EmbeddedNetwork;
+
+beforeAll(async () => {
+  network = await startNetwork(configuration);
+  expect(await network.waitForRouting(120_000)).toEqual([]);
+});
+afterAll(() => network?.stop());
+
+test("times each link, and neither adds nor receives a message in a user's queue", async () => {
+  const { sqs } = network.clientsFor("us-east-1");
+  const QueueUrl = `${network.endpoints.sqs}/000000000000/legacy`;
+  await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "mine" }));
+  const { stdout, code } = await run("doctor");
+  expect(stdout.match(/Round trip to (us|eu) in \d+ ms/g)).toHaveLength(2);
+  expect(stdout.match(/^ok +(us|eu) +(configuration|concurrency)/gm)).toHaveLength(6);
+  expect(stdout.match(/its policy admits the broker/g)).toHaveLength(2);
+  expect(code).toBe(0);
+  const receive = new ReceiveMessageCommand({
+    QueueUrl,
+    MaxNumberOfMessages: 10,
+    MessageSystemAttributeNames: ["ApproximateReceiveCount"],
+  });
+  expect((await sqs.send(receive)).Messages).toMatchObject([
+    { Body: "mine", Attributes: { ApproximateReceiveCount: "1" } },
+  ]);
+});
+
+test("fails for a broker that is in the file but not deployed, and checks the others", async () => {
+  const { stdout, code } = await run("doctor", "--config", "next.jsonc", "--json");
+  expect(JSON.parse(stdout).checks).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ broker: "ap", kind: "broker", result: "error" }),
+      expect.objectContaining({ broker: "us", subject: "file", result: "warning" }),
+      expect.objectContaining({ broker: "eu", kind: "link", latencyMs: expect.any(Number) }),
+    ]),
+  );
+  expect(code).toBe(1);
+});
+
+function run(...args: string[]) {
+  return runCli(args, { cwd, env: network.environmentFor("us-east-1") as Record<string, string> });
+}

@@ -1,0 +1,124 @@
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CreateRoleCommand, PutRolePolicyCommand } from "@aws-sdk/client-iam";
+import { CreateTopicCommand } from "@aws-sdk/client-sns";
+import { CreateQueueCommand, type Message, ReceiveMessageCommand } from "@aws-sdk/client-sqs";
+import { AssumeRoleCommand } from "@aws-sdk/client-sts";
+import {
+  type Account,
+  type AccountClients,
+  createClients,
+  regions,
+} from "../../support/e2e/account.ts";
+
+/** An account in which probes create resources. The cleanup finds them by the run's name. */
+export interface Sandbox extends Account, AccountClients {
+  readonly run: string;
+  readonly signal: AbortSignal;
+  /** How long to wait for a new resource to work, or for a message that may never arrive. */
+  readonly waitMs: number;
+}
+
+export interface Queue {
+  readonly QueueUrl: string;
+  readonly arn: string;
+}
+
+/** The tag on each probe's queue and topic. Its value is the run's name. */
+export const runTag = "spanmq-e2e";
+
+export function openSandbox(account: Account, run: string, signal: AbortSignal): Sandbox {
+  const waitMs = account.env.AWS_ENDPOINT_URL ? 1_000 : 30_000;
+  return { ...account, ...createClients(account.env, regions.us), run, signal, waitMs };
+}
+
+export function waitForPropagation({ waitMs, signal }: Sandbox): Promise<void> {
+  return sleep(waitMs, undefined, { signal });
+}
+
+export async function createTopic({ sns, run }: Sandbox): Promise<string> {
+  const Tags = [{ Key: runTag, Value: run }];
+  const { TopicArn = "" } = await sns.send(new CreateTopicCommand({ Name: createName(run), Tags }));
+  return TopicArn;
+}
+
+/** Creates a queue, which accepts messages from the topic if one is given. */
+export async function createQueue({ sqs, run, id }: Sandbox, topicArn?: string): Promise<Queue> {
+  const QueueName = createName(run);
+  const arn = `arn:aws:sqs:${regions.us}:${id}:${QueueName}`;
+  const Policy = toAllowPolicy({
+    Principal: { Service: "sns.amazonaws.com" },
+    Action: "sqs:SendMessage",
+    Resource: arn,
+    Condition: { ArnEquals: { "aws:SourceArn": topicArn } },
+  });
+  const Attributes = { VisibilityTimeout: "300", ...(topicArn && { Policy }) };
+  const command = new CreateQueueCommand({ QueueName, Attributes, tags: { [runTag]: run } });
+  return { QueueUrl: (await sqs.send(command)).QueueUrl ?? "", arn };
+}
+
+/** Creates a role that has only the statement's permission, and returns clients that use it. */
+export async function assumeNewRole(sandbox: Sandbox, statement: object): Promise<AccountClients> {
+  const { iam, sts, id, run, env } = sandbox;
+  const RoleName = createName(run);
+  const AssumeRolePolicyDocument = toAllowPolicy({
+    Principal: { AWS: `arn:aws:iam::${id}:root` },
+    Action: "sts:AssumeRole",
+  });
+  const { Role } = await iam.send(new CreateRoleCommand({ RoleName, AssumeRolePolicyDocument }));
+  const PolicyDocument = toAllowPolicy(statement);
+  await iam.send(new PutRolePolicyCommand({ RoleName, PolicyName: "probe", PolicyDocument }));
+  await waitForPropagation(sandbox);
+  const { Credentials } = await sts.send(
+    new AssumeRoleCommand({ RoleArn: Role?.Arn, RoleSessionName: run }),
+  );
+  if (!Credentials) throw new Error(`STS returned no credentials for ${RoleName}`);
+  const session = {
+    AWS_PROFILE: "",
+    AWS_ACCESS_KEY_ID: String(Credentials.AccessKeyId),
+    AWS_SECRET_ACCESS_KEY: String(Credentials.SecretAccessKey),
+    AWS_SESSION_TOKEN: String(Credentials.SessionToken),
+  };
+  return createClients({ ...env, ...session }, regions.us);
+}
+
+/** Receives until `count` messages have arrived or the sandbox's waiting time is over. */
+export async function receive(
+  sandbox: Sandbox,
+  { QueueUrl }: Queue,
+  count = 1,
+): Promise<Message[]> {
+  const messages: Message[] = [];
+  const deadline = Date.now() + sandbox.waitMs;
+  do {
+    const command = new ReceiveMessageCommand({
+      QueueUrl,
+      WaitTimeSeconds: 1,
+      MaxNumberOfMessages: 10,
+      MessageSystemAttributeNames: ["All"],
+    });
+    const { Messages = [] } = await sandbox.sqs.send(command, { abortSignal: sandbox.signal });
+    messages.push(...Messages);
+  } while (messages.length < count && Date.now() < deadline);
+  return messages;
+}
+
+/** Describes the service's response to a call. Throws if there was no response. */
+export async function describeResponse(call: Promise<object>): Promise<string> {
+  try {
+    const { Failed = [] } = (await call) as { Failed?: { Code?: string }[] };
+    return Failed.length > 0 ? `${Failed.length} entries failed (${Failed[0]?.Code})` : "accepted";
+  } catch (error) {
+    const { name, $metadata } = error as Error & { $metadata?: { httpStatusCode?: number } };
+    if (!$metadata?.httpStatusCode) throw error;
+    return `${name} (HTTP ${$metadata.httpStatusCode})`;
+  }
+}
+
+function createName(run: string): string {
+  return `spanmq-${run}-probe-${randomBytes(4).toString("hex")}`;
+}
+
+function toAllowPolicy(statement: object): string {
+  return JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", ...statement }] });
+}

@@ -1,0 +1,116 @@
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { GetCallerIdentityCommand } from "@aws-sdk/client-sts";
+import { confirm } from "../../../cli/admin/confirm.ts";
+import { print } from "../../../cli/output.ts";
+import { type Account, createClients, regions, type Variables } from "../../support/e2e/account.ts";
+import { repository, searchPath } from "../../support/e2e/command.ts";
+import { cleanUp } from "./cleanup.ts";
+import { openSandbox, type Sandbox } from "./fixtures.ts";
+import { probes } from "./probes.ts";
+
+export interface RunOptions {
+  readonly yes?: boolean;
+  readonly probesOnly?: boolean;
+  /** The name of an earlier run, which is only cleaned up. */
+  readonly cleanup?: string;
+  /** A temporary folder that the caller deletes. */
+  readonly folder: string;
+}
+
+export const runNamePattern = /^e2e[0-9a-f]{8}$/;
+
+/** Asks for confirmation, runs the probes and the suite, and cleans up. True if all succeeded. */
+export async function runInAccount(
+  env: Variables,
+  peerEnv: Variables | undefined,
+  options: RunOptions,
+): Promise<boolean> {
+  const account = await identify(env);
+  const peer = peerEnv && (await identify(peerEnv));
+  if (peer?.id === account.id) throw new Error("--peer-profile must select a different account.");
+  const accounts = peer ? [account, peer] : [account];
+  const run = options.cleanup ?? `e2e${randomBytes(4).toString("hex")}`;
+  const target = env.AWS_ENDPOINT_URL ? `the emulator at ${env.AWS_ENDPOINT_URL}` : "AWS";
+  const action = options.cleanup ? "deletes" : "creates, at your expense, and then deletes";
+  const where = accounts.map(({ id }) => `account ${id}`).join(" and ");
+  await confirm(
+    `This ${action} resources and IAM roles named spanmq-${run}* in ${where} on ${target}, ` +
+      `in ${Object.values(regions).join(" and ")}.`,
+    options,
+  );
+
+  const signal = abortOnSignals();
+  print(`Run ${run} in ${where} on ${target}.`);
+  print(`If its cleanup does not finish, repeat the command with: --cleanup ${run}`);
+  const results: boolean[] = [];
+  try {
+    if (!options.cleanup) {
+      print(`\nObserved on ${target}:`);
+      const sandbox = openSandbox(account, run, signal);
+      results.push(await runProbes(sandbox, peer && openSandbox(peer, run, signal)));
+      if (!options.probesOnly && !signal.aborted)
+        results.push(await runSuite(sandbox, options.folder));
+    }
+  } finally {
+    print("\nCleaning up.");
+    const remaining = (await Promise.all(accounts.map((each) => cleanUp(each, run)))).flat();
+    for (const name of remaining) print(`Not deleted: ${name}`);
+    print(remaining.length > 0 ? `Try again with: --cleanup ${run}` : `Nothing of ${run} remains.`);
+    results.push(remaining.length === 0);
+  }
+  return !signal.aborted && results.every(Boolean);
+}
+
+async function identify(env: Variables): Promise<Account> {
+  const { sts } = createClients(env, regions.us);
+  const { Account: id = "" } = await sts.send(new GetCallerIdentityCommand({}));
+  return { id, env };
+}
+
+/** Keeps handling the signals, because npm repeats a Ctrl-C and the cleanup must survive that. */
+function abortOnSignals(): AbortSignal {
+  const controller = new AbortController();
+  process.stdout.on("error", () => controller.abort());
+  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"])
+    process.on(name, () => {
+      print(`Stopping after the cleanup. To skip it: kill -9 ${process.pid}`);
+      controller.abort();
+    });
+  return controller.signal;
+}
+
+/** Any observation is a success. A probe fails only if it cannot make one. */
+async function runProbes(sandbox: Sandbox, peer: Sandbox | undefined): Promise<boolean> {
+  const entries = Object.entries(probes);
+  const results = await Promise.allSettled(entries.map(([, probe]) => probe(sandbox, peer)));
+  for (const [index, result] of results.entries()) {
+    const text = result.status === "fulfilled" ? result.value : `FAILED: ${result.reason}`;
+    print(`- ${entries[index]?.[0]}: ${text}`);
+  }
+  return results.every(({ status }) => status === "fulfilled");
+}
+
+/** Runs the suite as a process group, so that no CDK process can deploy during the cleanup. */
+async function runSuite({ id, env, run, signal }: Sandbox, folder: string): Promise<boolean> {
+  const args = ["run", "--project", "e2e", "--reporter", "verbose", "test/e2e/deployed.test.ts"];
+  const child = spawn("vitest", args, {
+    cwd: repository,
+    detached: true,
+    stdio: ["ignore", "inherit", "inherit"],
+    env: { ...env, PATH: searchPath, TMPDIR: folder, SPANMQ_E2E_RUN: run, SPANMQ_E2E_ACCOUNT: id },
+  });
+  function killGroup(): void {
+    try {
+      if (child.pid) process.kill(-child.pid, "SIGKILL");
+    } catch {
+      // Every process of the group has exited.
+    }
+  }
+  signal.addEventListener("abort", killGroup);
+  const [code] = await once(child, "exit");
+  signal.removeEventListener("abort", killGroup);
+  killGroup();
+  return code === 0;
+}
