@@ -4,6 +4,7 @@ import { fromLambdaRecord } from "../aws/lambda/event-records.ts";
 import { type DrainPorts, drainQueue } from "../core/broker/dispatch/drain/drain.ts";
 import { dispatchBatch } from "../core/broker/dispatch/intake/intake.ts";
 import type { IntakeSource } from "../core/broker/dispatch/shared/source.ts";
+import { getBackOffSeconds } from "../core/delivery/back-off.ts";
 import type { DrainRequest } from "../core/model/events.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import type { ViewReader } from "../core/ports/state.ts";
@@ -44,7 +45,7 @@ export function createDispatchHandler(
       }
       const [first] = event.Records;
       if (!first) return { batchItemFailures: [] };
-      const source = await ports.resolveSource(first.eventSourceARN);
+      const source = await resolveSourceOrBackOff(ports, first.eventSourceARN, event);
       const records = event.Records.map(fromLambdaRecord);
       const outcomes = await dispatchBatch(ports, source, records, clock(), hasTimeLeft);
       observer.dispatched(outcomes);
@@ -55,4 +56,25 @@ export function createDispatchHandler(
       return buildBatchResponse(ports.redelivery, event, retries);
     },
   );
+}
+
+/**
+ * A deployment starts polling a new queue before it stores the configuration that names the queue.
+ * Without the backoff, a batch that arrives in between stays hidden for six function timeouts.
+ */
+async function resolveSourceOrBackOff(
+  ports: DispatchPorts,
+  queueArn: string,
+  { Records }: SQSEvent,
+): Promise<IntakeSource> {
+  try {
+    return await ports.resolveSource(queueArn);
+  } catch (error) {
+    const retries = Records.map(({ receiptHandle, attributes }) => ({
+      receipt: receiptHandle,
+      seconds: getBackOffSeconds(Number(attributes.ApproximateReceiveCount)),
+    }));
+    await ports.redelivery.delay(queueArn, retries);
+    throw error;
+  }
 }

@@ -7,7 +7,7 @@ import { toDestination } from "../../core/destination/destination.ts";
 import { brokerId, linkId } from "../../core/ids.ts";
 import type { SendRequest, SendResult } from "../../core/ports/send.ts";
 import type { Candidate } from "../../core/routing/view.ts";
-import { createDispatchHandler } from "../../functions/dispatch.ts";
+import { createDispatchHandler, type DispatchPorts } from "../../functions/dispatch.ts";
 import { getRemoteCallLimits, getTimeReserveMs } from "../../functions/shared/time-reserve.ts";
 import { createSqsError, stubSns, stubSqs, unused } from "../aws/fixtures.ts";
 import { aRecord } from "../support/a-message.ts";
@@ -36,6 +36,7 @@ interface Handling {
   readonly candidates?: readonly Candidate[];
   /** @default 60 */
   readonly timeoutSeconds?: number;
+  readonly resolveSource?: DispatchPorts["resolveSource"];
 }
 
 function setUpHandler({
@@ -44,6 +45,7 @@ function setUpHandler({
   queue: to = queue,
   candidates = [localConsumers],
   timeoutSeconds = 60,
+  resolveSource = async () => ({ kind: "ingress" }),
 }: Handling = {}) {
   const { ports, sentRequests, ...rest } = createDispatchHarness([aView(to, candidates)], answerOf);
   const addressResolver = createAddressResolver(rest.slice, sha256);
@@ -64,7 +66,7 @@ function setUpHandler({
       targets,
       redelivery,
       freshViews: ports.views,
-      resolveSource: async () => ({ kind: "ingress" }),
+      resolveSource,
     },
     {
       dispatched: (outcomes) => void observed.push(...outcomes),
@@ -132,6 +134,14 @@ describe("dispatch handler", () => {
     expect(deadLettered?.wire.body).toBe("homeless");
     expect(deadLettered?.wire.attributes["SpanMQ.deadLetter"]?.value).toContain("undecodable");
     expect(sentRequests.filter(({ target }) => target.to === "queue")).toHaveLength(4);
+  });
+
+  test("retries soon if a batch arrives before its link's configuration is stored", async () => {
+    const resolveSource = () => Promise.reject(new Error("not deployed yet"));
+    const { handler, redelivery } = setUpHandler({ resolveSource });
+    const records = [1, 5].map((n) => ({ ...fromProducer(`m${n}`, queue), receiveCount: n }));
+    await expect(handler(anSqsEvent(records), aContext())).rejects.toThrow("not deployed yet");
+    expect(redelivery.delayed.map(({ seconds }) => seconds)).toEqual([2, 32]);
   });
 
   test("increases the delay with each redelivery", async () => {
