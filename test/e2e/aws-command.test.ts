@@ -1,0 +1,32 @@
+import { CreateQueueCommand, ListQueuesCommand } from "@aws-sdk/client-sqs";
+import { expect, test } from "vitest";
+import { regions } from "../support/e2e/account.ts";
+import { startMiniStackCloud } from "../support/e2e/cloud.ts";
+import { runCommand } from "../support/e2e/command.ts";
+import { prepareMiniStack } from "../support/e2e/may-run.ts";
+
+// deployed.test.ts covers the suite itself, so this test deploys nothing.
+test("e2e:aws needs confirmation, and deletes only the resources of its run", async (context) => {
+  const prepared = await prepareMiniStack(process.env);
+  if ("why" in prepared) return context.skip(prepared.why);
+  const cloud = await startMiniStackCloud(prepared.command);
+  context.onTestFinished(() => cloud.stop());
+  const { sqs } = cloud.clientsFor(regions.us);
+  const options = { env: cloud.environmentFor(regions.us), signal: context.signal };
+  function run(...args: string[]): Promise<string> {
+    return runCommand("node", ["test/e2e/aws.entry.ts", ...args], options);
+  }
+  const kept = ["spanmq-e2e00000000x-us-q-a", "spanmq-orders-us-q-spanmq-e2e00000000-a"];
+  for (const QueueName of [...kept, "spanmq-e2e00000000-us-q-a"])
+    await sqs.send(new CreateQueueCommand({ QueueName }));
+
+  const [output] = await Promise.all([
+    run("--probes-only", "--yes"),
+    run("--cleanup", "e2e00000000", "--yes"),
+    expect(run("--probes-only")).rejects.toThrow(/account 000000000000.*Pass --yes/),
+    expect(run("--cleanup", "orders", "--yes")).rejects.toThrow("name that the run printed"),
+  ]);
+  expect(output).toContain("immediate sends: 20 accepted");
+  const { QueueUrls = [] } = await sqs.send(new ListQueuesCommand({}));
+  expect(QueueUrls.map((url) => url.split("/").at(-1)).sort()).toEqual(kept);
+});
