@@ -43,10 +43,13 @@ export async function openContext(
   return { network, us: await connectTo("us"), eu: await connectTo("eu"), at, log };
 }
 
-/** Waits for a condition. A timeout does not throw, so the report can show the actual result. */
+/**
+ * Waits for a condition. A timeout does not throw, so the report can show the actual result. The
+ * default allows for a deployed network's cold starts, and for SQS counts that lag by a minute.
+ */
 export async function waitUntil(
   condition: () => boolean | Promise<boolean>,
-  timeoutMs = 20_000,
+  timeoutMs = 90_000,
 ): Promise<void> {
   const deadline = Date.now() + timeoutMs;
   while (!(await condition()) && Date.now() < deadline) await sleep(100);
