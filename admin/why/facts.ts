@@ -2,6 +2,7 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { listLinkSources } from "../../core/broker/control/reconcile/desired.ts";
 import { readSnapshot } from "../../core/broker/control/shared/snapshot.ts";
 import { readVirtualState } from "../../core/broker/control/virtual/state.ts";
+import { linkRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { computeLocalDemand } from "../../core/demand/publish.ts";
@@ -30,10 +31,11 @@ export async function readFacts(
 ): Promise<BrokerFacts> {
   const { stateStore, record, config } = broker;
   const now = Date.now();
-  const [snapshot, virtual, names] = await Promise.all([
+  const [snapshot, virtual, names, storedLinks] = await Promise.all([
     readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
     readVirtualState(stateStore, config, destination, now),
     readNames(broker),
+    linkRows(stateStore).list(),
   ]);
   const isActive = destination.kind === "topic" ? isSubscribed : isLive;
   const consumers = [...snapshot.exactPresence, ...snapshot.patternPresence]
@@ -45,7 +47,9 @@ export async function readFacts(
   const sources = listLinkSources(snapshot, "all");
   const links = new Map<LinkId, LinkFacts>();
   for (const [index, { connector, stopped, peerUnavailable }] of snapshot.links.entries()) {
-    const isFailing = peerUnavailable || record.breakers?.includes(connector.link);
+    const state = storedLinks.find(({ id }) => id === connector.link)?.value.state;
+    const isFailing =
+      peerUnavailable || state === "interrupted" || record.breakers?.includes(connector.link);
     links.set(connector.link, {
       opensSince: sources[index]?.opensSince,
       ...((stopped || isFailing) && { outage: stopped ? "stopped" : "failing" }),
