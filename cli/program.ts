@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { Command, CommanderError } from "commander";
 import { packageFile } from "../infra/package-files.ts";
+import { addConsoleCommand } from "./admin/console.ts";
 import { addConsumerCommands } from "./admin/consumers.ts";
 import { addDestinationsCommand } from "./admin/destinations.ts";
 import { addDlqCommand } from "./admin/dlq.ts";
@@ -71,6 +72,7 @@ function createProgram(): Command {
   addStatusCommand(program);
   addWhyCommand(program);
   addDoctorCommand(program);
+  addConsoleCommand(program);
   addDestinationsCommand(program);
   addConsumerCommands(program);
   addMessageCommands(program);

@@ -87,6 +87,17 @@ export function createOperations(admin: Admin, settings: ConsoleSettings) {
     ),
     listDurables: define("read", { destination: name }, (query) => admin.listDurables(query)),
     listDemand: define("read", { destination: name }, (query) => admin.listDemand(query)),
+    why: define(
+      "read",
+      {
+        destination: name,
+        from: name,
+        to: name.exactOptional(),
+        peek: z.boolean().optional(),
+        properties: properties.exactOptional(),
+      },
+      (request) => admin.why(request),
+    ),
     browse: define("read", { ...queue, selector: name.optional(), limit }, (request, signal) =>
       admin.browse({ ...request, signal }),
     ),

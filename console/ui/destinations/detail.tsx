@@ -10,6 +10,7 @@ import { usePolling, useSettings } from "../shared/hooks.ts";
 import { Table } from "../shared/table.tsx";
 import { ConsumerTable } from "./consumers.tsx";
 import { DepthChart } from "./depth-chart.tsx";
+import { Why } from "./why.tsx";
 
 export function DestinationPage({
   destination,
@@ -34,6 +35,7 @@ export function DestinationPage({
           </select>
         </label>
       </div>
+      <Why key={`why ${broker}`} {...selected} />
       <Resources destination={destination} isTopic={isTopic} />
       <Card title="Consumers">
         <Result of={consumers}>{({ items }) => <ConsumerTable consumers={items} />}</Result>
