@@ -2,6 +2,7 @@ import { distance } from "fastest-levenshtein";
 import { checkStackLimits } from "../../core/config/deployment/stack-limits.ts";
 import type { Network } from "../../core/config/network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type ConfigFault, describeConfigFault } from "../../core/config/validation/fault.ts";
 import { readPath } from "../../core/config/validation/raw-input.ts";
 import { describeConfigWarning } from "../../core/config/warnings/warning.ts";
@@ -14,7 +15,7 @@ import { findElements, type InputFile, parseXml, type XmlElement } from "./xml.t
 
 export interface ImportResult {
   /** The content of a valid network file. */
-  readonly network: { network: string; brokers: Record<string, Settings>; jmsBridges?: Settings[] };
+  readonly network: NetworkInput;
   readonly report: readonly ReportEntry[];
   readonly warnings: readonly string[];
 }
@@ -46,7 +47,7 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
   const network = buildNetworkFile(draft);
   const { warnings } = removeInvalidEntries(draft, network);
   return {
-    network,
+    network: network as NetworkInput,
     report: roots.flatMap((root) => draft.report.list(root)),
     warnings: [...regionWarnings, ...warnings.map(describeConfigWarning)],
   };
@@ -97,7 +98,7 @@ function assignRegions(draft: Draft): string[] {
   return [`${fallbackRegion} is assumed for ${names.join(", ")}; add --region BROKER=REGION`];
 }
 
-function buildNetworkFile({ options, brokers, bridges }: Draft): ImportResult["network"] {
+function buildNetworkFile({ options, brokers, bridges }: Draft): Settings {
   const entries = brokers.map(({ name, region = fallbackRegion, settings }) => [
     name,
     // ActiveMQ creates any destination on first use.

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
+import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { bodies, simulate } from "../../support/simulator/network.ts";
 import { brokerWithConnector, importXml, listEntries, readFixture } from "./support.ts";
 
 const toB = 'uri="static:(tcp://b:61616)"';
 
 /** Sends 30 messages at broker a, and counts those received there and at b. */
-async function measureSplit(network: object, remoteConsumers: number): Promise<number[]> {
+async function measureSplit(network: NetworkInput, remoteConsumers: number): Promise<number[]> {
   const net = await simulate(network);
   const local = net.connect("a");
   const remotes = Array.from({ length: remoteConsumers }, () => net.connect("b"));
