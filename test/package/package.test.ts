@@ -120,6 +120,9 @@ describe("a client-only project, installed from a git URL", () => {
   test.for([
     ["emulators", "fauxqs"],
     ["emulators", "dynalite"],
+    ["console", "preact"],
+    ["console", "@dagrejs/dagre"],
+    ["esm", "hono"],
     ["esm", "p-limit"],
     ["cjs", "@middy/core"],
     ["lambda/dispatch", "@aws-sdk/client-sqs"],
@@ -237,7 +240,14 @@ describe(`a project on Node ${oldestNode}, the oldest supported version`, () => 
     const exit = once(local, "exit");
     const ready = await createInterface(local.stdout)[Symbol.asyncIterator]().next();
     if (ready.done) throw new Error(`spanmq local did not start:\n${await errors}`);
-    const { environment } = JSON.parse(ready.value);
+    const { environment, consoleUrl } = JSON.parse(ready.value);
+    expect(await (await fetch(new URL("/main.js", consoleUrl))).text()).toContain("Topology");
+    const status = await fetch(new URL("/api/status", consoleUrl), {
+      method: "POST",
+      headers: { authorization: `Bearer ${consoleUrl.split("#token=")[1]}` },
+      body: "{}",
+    });
+    expect(await status.json()).toMatchObject({ network: "orders" });
 
     const [order, receipt] = await Promise.all([
       project.run(["node", "client.mjs"], environment),
