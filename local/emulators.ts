@@ -1,5 +1,7 @@
 import dynalite from "dynalite";
 import { buildApp } from "fauxqs";
+// fauxqs does not export this pattern. The package build bundles both.
+import { INVALID_MESSAGE_BODY_CHAR } from "../node_modules/fauxqs/dist/sqs/sqsTypes.js";
 import { createReportingSqsStore } from "./dead-letters.ts";
 import { resolveQueuesByRegion } from "./queue-regions.ts";
 import { returnReachableQueueUrls } from "./queue-urls.ts";
@@ -28,6 +30,7 @@ export async function startEmulators({
   readonly port?: number;
   readonly onDeadLetter?: ((line: string) => void) | undefined;
 } = {}): Promise<Emulators> {
+  allowSupplementaryCharacters();
   const stores = createStores();
   if (onDeadLetter) stores.sqsStore = createReportingSqsStore(onDeadLetter);
   const fauxqs = buildApp({ logger: false, stores });
@@ -50,4 +53,10 @@ export async function startEmulators({
     await fauxqs.close();
     throw cause;
   }
+}
+
+/** SQS accepts the characters from U+10000, such as emoji, but fauxqs rejects them. */
+function allowSupplementaryCharacters(): void {
+  const invalidCharacter = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u;
+  INVALID_MESSAGE_BODY_CHAR.test = (body) => invalidCharacter.test(body);
 }

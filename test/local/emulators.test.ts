@@ -6,7 +6,7 @@ import {
   SendMessageCommand,
   SQSClient,
 } from "@aws-sdk/client-sqs";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { startEmulators } from "../../local/emulators.ts";
 import { eventually } from "../support/eventually.ts";
 import { startWithOccupiedPort } from "../support/occupied-port.ts";
@@ -79,4 +79,18 @@ test("explains that a port is in use", async () => {
     "port taken is in use: stop the process using it, or choose another port (0 for any)",
   );
   await eventually(() => startWithOccupiedPort(1, start)).toContain("port taken is in use");
+});
+
+test("a queue accepts emoji, and rejects the characters that SQS rejects", async () => {
+  const emulators = await startEmulators();
+  onTestFinished(() => emulators.stop());
+  const sqs = new SQSClient({ region: "eu-west-1", endpoint: emulators.sqs, credentials });
+  const { QueueUrl } = await sqs.send(new CreateQueueCommand({ QueueName: "q" }));
+  await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "yes 😀" }));
+  const { Messages } = await sqs.send(new ReceiveMessageCommand({ QueueUrl }));
+  expect(Messages).toMatchObject([{ Body: "yes 😀" }]);
+  for (const MessageBody of ["\u0001", "\ud83d", "\uffff"]) {
+    const sending = sqs.send(new SendMessageCommand({ QueueUrl, MessageBody }));
+    await expect(sending).rejects.toThrow("Invalid characters");
+  }
 });
