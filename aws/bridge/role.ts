@@ -1,6 +1,8 @@
 import { AssumeRoleCommand, type STSClient } from "@aws-sdk/client-sts";
 import { type AwsCredentials, AwsSetupError } from "../shared/setup.ts";
 
+const maxSessionNameLength = 64;
+
 export interface AssumedRole {
   readonly roleArn: string;
   readonly externalId?: string | undefined;
@@ -18,7 +20,7 @@ export function createRoleCredentials(
   const input = {
     RoleArn: roleArn,
     ExternalId: externalId,
-    RoleSessionName: `spanmq-bridge-${bridge}`,
+    RoleSessionName: `spanmq-bridge-${bridge}`.slice(0, maxSessionNameLength),
   };
   return async () => {
     try {

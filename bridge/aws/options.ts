@@ -1,12 +1,17 @@
 import * as z from "zod";
 import type { AwsOptions } from "../../client/shared/options.ts";
+import { externalIdSchema, roleArnSchema } from "../../core/config/schema/jms-bridge.ts";
 import { patternSchema } from "../../core/config/schema/values.ts";
 import { normalizeScheme, parseDestination } from "../../core/destination/destination.ts";
 
 /** How one end of a bridge reaches AWS. By default it uses the settings of the AWS SDK. */
 export interface AwsAccess {
-  /** A profile of the shared AWS files. It can name a role in another account. */
+  /** A profile of the shared AWS files. */
   readonly profile?: string | undefined;
+  /** A role that this end assumes, using the credentials that it would otherwise have. */
+  readonly roleArn?: string | undefined;
+  /** The external id that the role's trust policy requires. */
+  readonly externalId?: string | undefined;
   /** The URL of an emulator or a VPC endpoint. */
   readonly endpoint?: string | undefined;
   readonly credentials?: AwsOptions["credentials"];
@@ -36,12 +41,19 @@ export interface SpanMqOptions extends AwsAccess {
 const destinationRule = "must be a destination such as queue://orders.new or topic://prices";
 const queueArnSchema = arnSchema("sqs", "an SQS queue");
 
-const accessSchema = z.strictObject({
-  profile: patternSchema("must be the name of an AWS profile", /./).optional(),
-  endpoint: patternSchema("must be an http or https URL", /^https?:\/\/\S+$/i).optional(),
-  credentials: z.custom<AwsOptions["credentials"]>().optional(),
-  env: z.custom<AwsOptions["env"]>().optional(),
-});
+const accessSchema = z
+  .strictObject({
+    profile: patternSchema("must be the name of an AWS profile", /./).optional(),
+    roleArn: roleArnSchema.optional(),
+    externalId: externalIdSchema.optional(),
+    endpoint: patternSchema("must be an http or https URL", /^https?:\/\/\S+$/i).optional(),
+    credentials: z.custom<AwsOptions["credentials"]>().optional(),
+    env: z.custom<AwsOptions["env"]>().optional(),
+  })
+  .refine(({ roleArn, externalId }) => roleArn || !externalId, {
+    path: ["externalId"],
+    error: "applies only with `roleArn`",
+  });
 
 export const sqsOptionsSchema = accessSchema.extend({ arn: queueArnSchema });
 export const snsTargetSchema = accessSchema.extend({ arn: arnSchema("sns", "an SNS topic") });

@@ -2,7 +2,11 @@
 
 import { toDestination } from "../../core/destination/destination.ts";
 import { getBrokerEndId } from "../../core/jms-bridge/echo.ts";
-import type { SourceProvider, TargetProvider } from "../../core/jms-bridge/runner/provider.ts";
+import type {
+  ConnectContext,
+  SourceProvider,
+  TargetProvider,
+} from "../../core/jms-bridge/runner/provider.ts";
 import { parseOptions } from "../parse-options.ts";
 import {
   type ArnOptions,
@@ -20,7 +24,8 @@ export function sqsSource(input: ArnOptions): SourceProvider {
   return {
     address: options.arn,
     kind: "queue",
-    connect: async (context) => (await import("./sqs.ts")).connectSource(options, context),
+    connect: async (context) =>
+      (await import("./sqs.ts")).connectSource(await withRole(options, context), context),
   };
 }
 
@@ -30,7 +35,8 @@ export function sqsTarget(input: ArnOptions): TargetProvider {
   return {
     address: options.arn,
     kind: "queue",
-    connect: async () => (await import("./sqs.ts")).connectTarget(options),
+    connect: async (context) =>
+      (await import("./sqs.ts")).connectTarget(await withRole(options, context)),
   };
 }
 
@@ -40,7 +46,8 @@ export function snsSource(input: SnsSourceOptions): SourceProvider {
   return {
     address: options.arn,
     kind: "topic",
-    connect: async (context) => (await import("./sns.ts")).connectSource(options, context),
+    connect: async (context) =>
+      (await import("./sns.ts")).connectSource(await withRole(options, context), context),
   };
 }
 
@@ -50,7 +57,8 @@ export function snsTarget(input: ArnOptions): TargetProvider {
   return {
     address: options.arn,
     kind: "topic",
-    connect: async () => (await import("./sns.ts")).connectTarget(options),
+    connect: async (context) =>
+      (await import("./sns.ts")).connectTarget(await withRole(options, context)),
   };
 }
 
@@ -59,7 +67,8 @@ export function spanMqSource(input: SpanMqOptions): SourceProvider {
   const options = parseOptions(spanMqOptionsSchema, input);
   return {
     ...identifyBrokerEnd(options),
-    connect: async (context) => (await import("./spanmq.ts")).connectSource(options, context),
+    connect: async (context) =>
+      (await import("./spanmq.ts")).connectSource(await withRole(options, context), context),
   };
 }
 
@@ -68,8 +77,16 @@ export function spanMqTarget(input: SpanMqOptions): TargetProvider {
   const options = parseOptions(spanMqOptionsSchema, input);
   return {
     ...identifyBrokerEnd(options),
-    connect: async () => (await import("./spanmq.ts")).connectTarget(options),
+    connect: async (context) =>
+      (await import("./spanmq.ts")).connectTarget(await withRole(options, context)),
   };
+}
+
+async function withRole<Options extends ArnOptions | SpanMqOptions>(
+  options: Options,
+  { bridgeName }: ConnectContext,
+): Promise<Options> {
+  return (await import("./role.ts")).applyRole(options, bridgeName);
 }
 
 function identifyBrokerEnd(options: SpanMqOptions): Omit<SourceProvider, "connect"> {

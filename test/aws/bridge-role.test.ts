@@ -5,7 +5,9 @@ import { createRoleCredentials } from "../../aws/bridge/role.ts";
 import { createBridgeSender } from "../../aws/bridge/sender.ts";
 import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { createSnsClients, createSqsClients, createStsClients } from "../../aws/shared/clients.ts";
+import { spanMqTarget, sqsSource, sqsTarget } from "../../bridge/index.ts";
 import { close, listen } from "../../local/services/listen.ts";
+import { aContext } from "../bridge/amqp/builders.ts";
 
 const region = "us-east-1";
 const role = { roleArn: "arn:aws:iam::123456789012:role/writer", externalId: "shop" };
@@ -48,7 +50,7 @@ async function setUp(hangs?: keyof typeof responses) {
     targetSns: createSnsClients(assumed)(region),
   });
   const send = () => sender.sendBatch([{ to: "target", wire: { body: "m", attributes: {} } }]);
-  return { calls, sender, send };
+  return { url, calls, sender, send };
 }
 
 test("assumes the target's role once and signs every send with it", async () => {
@@ -71,4 +73,27 @@ test.for([
   const { sender, send } = await setUp(hangs);
   expect(await send()).toMatchObject([{ status }]);
   expect(await sender.checkAvailability()).toMatch(why);
+});
+
+const arn = "arn:aws:sqs:us-east-1:123456789012:archive";
+
+test.for([
+  ["an SQS source", (access: object) => sqsSource({ arn, ...access })],
+  ["an SQS target", (access: object) => sqsTarget({ arn, ...access })],
+  [
+    "a SpanMQ target",
+    (access: object) =>
+      spanMqTarget({ network: "n", broker: "us", destination: "q", region, ...access }),
+  ],
+] as const)("a standalone bridge assumes the role of %s", async ([, createEnd]) => {
+  const { url, calls } = await setUp();
+  const credentials = { accessKeyId: "own", secretAccessKey: "s" };
+  const end = createEnd({ ...role, endpoint: url, credentials });
+  // The fake service has no broker, so only the signatures matter.
+  const connection = await end.connect(aContext({ bridgeName: "b".repeat(100) })).catch(() => {});
+  await connection?.close();
+  expect(calls[0]).toMatch(/Credential=own.*ExternalId=shop/);
+  expect(calls[0]).toMatch(/RoleSessionName=spanmq-bridge-b{50}&/);
+  expect(calls[1]).toContain("Credential=assumed");
+  expect(() => createEnd({ externalId: "shop" })).toThrow("roleArn");
 });

@@ -27,6 +27,11 @@ export const externalIdSchema = patternSchema(
   /^[\w+=,.@:/-]{2,256}$/,
 );
 
+export const roleArnSchema = patternSchema(
+  "must be the ARN of an IAM role, such as arn:aws:iam::123456789012:role/archive-writer",
+  /^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]+$/,
+);
+
 /** As in JMS, an empty selector is the same as none. */
 const bridgeSelectorSchema = z
   .string("must be a selector such as region = 'eu' AND amount > 1000")
@@ -64,10 +69,7 @@ const bridgeEndSchema = z.strictObject(
       .optional()
       .describe("A queue or topic of an AMQP 1.0 broker, such as ActiveMQ or Artemis."),
     encryptionKey: keySchema,
-    roleArn: patternSchema(
-      "must be the ARN of an IAM role, such as arn:aws:iam::123456789012:role/archive-writer",
-      /^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]+$/,
-    )
+    roleArn: roleArnSchema
       .exactOptional()
       .describe("With a target's `arn`: the role that the bridge assumes to send."),
     externalId: externalIdSchema
