@@ -1,6 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { hash, randomUUID } from "node:crypto";
+import * as z from "zod";
+import { maxMeshTopics } from "../core/config/bridge-mesh.ts";
 import { readKey } from "../core/config/validation/raw-input.ts";
+import { toTrailMark } from "../core/jms-bridge/echo.ts";
 import type { BridgeEnds, BridgeEvent, BridgeHost } from "../core/jms-bridge/runner/ports.ts";
 import { BridgeConfigurationError } from "../core/jms-bridge/runner/provider.ts";
 import { BridgeRunner } from "../core/jms-bridge/runner/runner.ts";
@@ -17,9 +20,11 @@ import { parseOptions } from "./parse-options.ts";
 type RequiredSetting = "name" | "qualityOfServiceMode";
 
 export interface JmsBridgeOptions
-  extends BridgeEnds,
+  extends Omit<BridgeEnds, "coveredMarks">,
     Pick<BridgeSettings, RequiredSetting>,
     Partial<Omit<BridgeSettings, RequiredSetting>> {
+  /** In a loop, the `address` of each topic that other bridges from this source deliver to. */
+  readonly coveredTopics?: readonly string[] | undefined;
   /** Another spelling of `clientID`. */
   readonly clientId?: string | undefined;
   /** Receives state changes and problems. @default problems become process warnings */
@@ -73,9 +78,20 @@ export const nodeHost: BridgeHost = {
  */
 export function createJmsBridge(options: JmsBridgeOptions): StandaloneBridge {
   checkEnds(options);
-  const { source, target, deadLetters, unmatched, store, onEvent, clientId, ...rest } = options;
+  const {
+    source,
+    target,
+    deadLetters,
+    unmatched,
+    store,
+    onEvent,
+    clientId,
+    coveredTopics,
+    ...rest
+  } = options;
   const settings = parseOptions(bridgeSettingsSchema, { clientID: clientId, ...rest }, endKeys);
-  const ends = { source, target, deadLetters, unmatched, store };
+  const coveredMarks = toCoveredMarks(coveredTopics);
+  const ends = { source, target, deadLetters, unmatched, store, coveredMarks };
   const runner = new BridgeRunner(nodeHost, ends, settings, createEmitter(settings.name, onEvent));
   return {
     get state() {
@@ -100,6 +116,15 @@ export function createJmsBridge(options: JmsBridgeOptions): StandaloneBridge {
   };
 }
 
+function toCoveredMarks(coveredTopics: unknown = []): string[] {
+  const rule = `must be a list of up to ${maxMeshTopics} addresses`;
+  const schema = z.strictObject({
+    coveredTopics: z.array(z.string(rule), rule).max(maxMeshTopics, rule),
+  });
+  const addresses = parseOptions(schema, { coveredTopics }).coveredTopics;
+  return addresses.map((address) => toTrailMark(address, nodeHost.hash));
+}
+
 function changeSettings(runner: BridgeRunner, changes: Partial<BridgeSettings>): void {
   const lockedKey = Object.keys(changes).find((key) => key !== "addMessageIDInHeader");
   if (lockedKey !== undefined && isStarted(runner.state))
@@ -107,7 +132,7 @@ function changeSettings(runner: BridgeRunner, changes: Partial<BridgeSettings>):
   runner.settings = parseOptions(bridgeSettingsSchema, { ...runner.settings, ...changes });
 }
 
-function checkEnds(options: JmsBridgeOptions): void {
+export function checkEnds(options: JmsBridgeOptions): void {
   const sourceAddress = readAddress(options, "source");
   const { deadLetters, unmatched = "discard" } = options;
   const targetKeys = ["target"];

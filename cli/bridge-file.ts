@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import * as z from "zod";
 import { amqpOptionsSchema } from "../bridge/amqp/options.ts";
 import { toAwsOptions } from "../bridge/aws/options.ts";
+import { checkEnds } from "../bridge/create.ts";
 import {
   amqpSource,
   amqpTarget,
@@ -20,6 +21,7 @@ import {
   sqsTarget,
 } from "../bridge/index.ts";
 import { parseOptions } from "../bridge/parse-options.ts";
+import { describeUnresolvedMesh, planMeshes } from "../core/config/bridge-mesh.ts";
 import { truncate } from "../core/config/display.ts";
 import { bridgeSettingsSchema } from "../core/jms-bridge/runner/settings.ts";
 import { parseJsonFile } from "../infra/config/json-file.ts";
@@ -80,7 +82,8 @@ export async function loadBridgeFile(path: string, listener: Listener): Promise<
     const { $schema: _schema, ...fields } = requireObject(content, formatAdvice);
     if ("brokers" in fields)
       throw new Error("this is a network file: `cdk deploy` or `spanmq local` runs its bridges");
-    if (!("jmsBridges" in fields)) return [await loadBridge(fields, dirname(path), listener)];
+    if (!("jmsBridges" in fields))
+      return [createBridge(await loadOptions(fields, dirname(path), listener))];
     return loadBridges(parseOptions(listSchema, fields).jmsBridges, dirname(path), listener);
   });
 }
@@ -90,26 +93,42 @@ async function loadBridges(
   folder: string,
   listener: Listener,
 ): Promise<LoadedBridge[]> {
-  const byName = new Map<string, LoadedBridge>();
+  const byName = new Map<string, JmsBridgeOptions>();
   for (const [index, entry] of entries.entries()) {
     await withLocation(`jmsBridges[${index}]`, async () => {
-      const loaded = await loadBridge(requireObject(entry, formatAdvice), folder, listener);
-      const { name } = loaded.bridge.settings;
+      const loaded = await loadOptions(requireObject(entry, formatAdvice), folder, listener);
+      const { name } = loaded;
       if (byName.has(name)) throw new Error(`another bridge is named ${name}: rename one`);
       byName.set(name, loaded);
     });
   }
-  return [...byName.values()];
+  return createBridges([...byName.values()]);
 }
 
-async function loadBridge(
+/** Creates bridges that deliver once to each topic of a mesh, or warns that they cannot. */
+async function createBridges(all: readonly JmsBridgeOptions[]): Promise<LoadedBridge[]> {
+  for (const [index, options] of all.entries())
+    await withLocation(`jmsBridges[${index}]`, async () => checkEnds(options));
+  const plan = planMeshes(
+    all.map((options) => ({ ...options, isDurable: !!options.subscriptionName })),
+  );
+  for (const mesh of plan.unresolved) {
+    const first = all.find(({ name }) => name === mesh.bridges[0]);
+    first?.onEvent?.({ event: "warning", detail: describeUnresolvedMesh(mesh) });
+  }
+  return all.map((options) =>
+    createBridge({ ...options, coveredTopics: plan.coveredTopics.get(options.name) }),
+  );
+}
+
+async function loadOptions(
   input: Fields,
   folder: string,
   listener: Listener,
-): Promise<LoadedBridge> {
+): Promise<JmsBridgeOptions> {
   const { source, target, deadLetters, unmatched, store, ...rest } = normalizeKeys(input);
   const settings = parseOptions(bridgeSettingsSchema, rest, endKeys);
-  const options = {
+  return {
     ...settings,
     source: await withLocation("source", () => loadEnd(source, "source", folder)),
     target: await withLocation("target", () => loadEnd(target, "target", folder)),
@@ -120,6 +139,9 @@ async function loadBridge(
     store: await withLocation("store", () => loadStore(store)),
     onEvent: (event) => listener(settings.name, event),
   } as JmsBridgeOptions;
+}
+
+function createBridge(options: JmsBridgeOptions): LoadedBridge {
   const bridge = createJmsBridge(options);
   return { bridge, source: options.source.address, target: options.target.address };
 }

@@ -63,6 +63,8 @@ export interface JmsBridgeConfig
   readonly removed?: true;
   readonly vpc?: VpcConfig;
   readonly polling?: PollingConfig;
+  /** In a mesh, the topics that the source's messages reach through other bridges. */
+  readonly coveredTopics?: readonly string[];
 }
 
 /**

@@ -12,6 +12,8 @@ export interface BridgeRoute {
   readonly targetId: string;
   /** The source's network, if the source is a broker's destination. */
   readonly network?: string | undefined;
+  /** Trail marks of the topics that the source's messages reach through other bridges. */
+  readonly coveredMarks?: readonly string[] | undefined;
 }
 
 /** Properties of any typed kind, so that the rules also apply to a provider's messages. */
@@ -53,7 +55,9 @@ export function isEcho(message: Trailed, route: BridgeRoute, hash: Hash): boolea
 
 /** Returns the trail that a message has after crossing a bridge. */
 export function extendTrail(message: Trailed, route: BridgeRoute, hash: Hash): readonly string[] {
-  const marks = [...listVisited(message, route, hash), toTrailMark(route.sourceId, hash)];
+  const visited = listVisited(message, route, hash);
+  const covered = (route.coveredMarks ?? []).filter((mark) => !visited.includes(mark));
+  const marks = [...visited, ...covered, toTrailMark(route.sourceId, hash)];
   const validAt = isPlainQueue(route.targetId)
     ? [validAtPrefix + toTrailMark(route.targetId, hash)]
     : [];
@@ -77,7 +81,7 @@ export function wasBridgedFrom(
   return readTrail(message, endId, hash).includes(toTrailMark(endId, hash));
 }
 
-function toTrailMark(endId: string, hash: Hash): string {
+export function toTrailMark(endId: string, hash: Hash): string {
   return hash(endId).slice(0, 12);
 }
 

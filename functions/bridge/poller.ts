@@ -55,6 +55,7 @@ export async function createPollerHandler(
       target: target ?? createAwsTarget(environment, common),
       deadLetters: createDeadLetterTarget(environment, common),
       store: createDynamoAudit({ dynamo, table }),
+      coveredMarks: environment.coveredMarks,
     },
     settings: toRunnerSettings(environment, source, periodMs),
     store: observeFailures(common, observer),

@@ -28,6 +28,7 @@ const bridgeSchema = z.object({
   ends: z
     .object({ network: z.string(), source: z.string().optional(), target: z.string().optional() })
     .optional(),
+  coveredMarks: z.array(z.string()).optional(),
   /** The role with which the function sends to the target. */
   targetRole: z.object({ roleArn: arn, externalId: z.string().optional() }).optional(),
   /** The queue that the function consumes, the source's JMS name, and the source topic, if any. */
@@ -124,7 +125,8 @@ export function toRoute({
   ends,
   source,
   target,
-}: Pick<Settings, "ends" | "source" | "target">): BridgeRoute {
+  coveredMarks,
+}: Pick<Settings, "coveredMarks" | "ends" | "source" | "target">): BridgeRoute {
   return {
     sourceId: ends?.source
       ? getBrokerEndId(ends.network, ends.source, toDestination(source.destination))
@@ -133,6 +135,7 @@ export function toRoute({
       ? getBrokerEndId(ends.network, ends.target, toDestination(target.destination))
       : getExternalEndId(target.amqp, target.arn),
     network: ends?.source && ends.network,
+    coveredMarks,
   };
 }
 

@@ -49,6 +49,8 @@ export interface BridgeTransferProps
     readonly source: string | undefined;
     readonly target: string | undefined;
   };
+  /** Trail marks of the topics that the source's messages reach through other bridges. */
+  readonly coveredMarks?: readonly string[] | undefined;
   /** The role that the function assumes to send to the target. */
   readonly targetRole?:
     | { readonly roleArn: string; readonly externalId: string | undefined }
@@ -224,6 +226,7 @@ export class BridgeTransfer extends Construct {
       removed: props.removed,
       detached: props.detached || undefined,
       ends: props.ends,
+      coveredMarks: props.coveredMarks,
       targetRole: props.targetRole,
       polling: props.polling && { ...props.polling, maxBatchSize: props.maxBatchSize },
     });

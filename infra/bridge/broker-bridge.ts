@@ -11,8 +11,9 @@ import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
 import { parallelsLink } from "../../core/config/warnings/bridge-loops.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
+import { toTrailMark } from "../../core/jms-bridge/echo.ts";
 import type { BrokerResources } from "../broker/resources.ts";
-import type { Topology } from "../config/topology.ts";
+import { sha256, type Topology } from "../config/topology.ts";
 import type { Permission } from "../constructs/function.ts";
 import type { DeclaredQueue } from "../destinations/declared-queue.ts";
 import { getKeyPermission } from "../iam/existing.ts";
@@ -53,6 +54,7 @@ export class BrokerBridge extends Construct {
       detached: bridge.removed === true && getBridgeInputQueue(bridge) === undefined,
       fifoSource: isFifoEnd(bridge.source),
       ends: { network: config.network, source: bridge.source.broker, target: bridge.target.broker },
+      coveredMarks: bridge.coveredTopics?.map((id) => toTrailMark(id, sha256)),
       targetRole,
       source,
       target,

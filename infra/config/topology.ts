@@ -56,6 +56,6 @@ export function getTopology(unsortedConfig: BrokerConfig): Topology {
   };
 }
 
-function sha256(text: string): string {
+export function sha256(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }

@@ -8,6 +8,7 @@ import {
   type SQSClient,
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { connectAdmin } from "../../admin/index.ts";
 import { connect, type ReceivedMessage } from "../../client/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
@@ -19,6 +20,10 @@ const modes = ["AT_MOST_ONCE", "DUPLICATES_OK", "ONCE_AND_ONLY_ONCE"] as const;
 
 function toPrefix(mode: string) {
   return mode.toLowerCase().replaceAll("_", ".");
+}
+
+function toMeshEnd(name: string) {
+  return { broker: name === "c" ? "eu" : "us", destination: `topic://mesh.${name}` };
 }
 
 const archive = "arn:aws:sqs:eu-west-1:000000000000:archive";
@@ -39,6 +44,12 @@ beforeAll(async () => {
     },
     links: ["us <-> eu"],
     jmsBridges: [
+      ...["ab", "ac", "ba", "bc", "ca", "cb"].map((name) => ({
+        name: `mesh-${name}`,
+        source: toMeshEnd(name.charAt(0)),
+        target: toMeshEnd(name.charAt(1)),
+        qualityOfServiceMode: "DUPLICATES_OK" as const,
+      })),
       ...modes.flatMap((qualityOfServiceMode) => {
         const prefix = toPrefix(qualityOfServiceMode);
         return [
@@ -254,4 +265,18 @@ test("J08 holds messages while the target is missing and delivers them once it e
     "late",
   ]);
   expect(network.failures()).toEqual([]);
+});
+
+test("six bridges among three topics in two regions deliver once to each", async () => {
+  const TopicArn = `arn:aws:sns:us-east-1:000000000000:${physicalName("us", "t", "mesh.a")}`;
+  await network.clientsFor("us-east-1").sns.send(new PublishCommand({ TopicArn, Message: "m" }));
+  const env = network.environmentFor("us-east-1");
+  const admin = await connectAdmin({ network: "net", broker: "us", env });
+  for (const name of ["ab", "ac", "ba", "bc", "ca", "cb"]) {
+    const bridge = await admin.getBridge(`mesh-${name}`);
+    const messageCount = name.startsWith("a") ? 1 : 0;
+    await eventually(() => bridge.status()).toMatchObject({
+      counters: { messageCount, echoCount: 1 - messageCount },
+    });
+  }
 });

@@ -1,5 +1,6 @@
 import type { DestinationKey } from "../../destination/destination.ts";
 import type { BrokerId, LinkId } from "../../ids.ts";
+import { describeUnresolvedMesh, type UnresolvedMesh } from "../bridge-mesh.ts";
 import { escapeInvisible } from "../display.ts";
 import {
   type IgnoredBrokerKey,
@@ -59,6 +60,7 @@ export type ConfigWarning =
       readonly broker: BrokerId;
       readonly key: IgnoredBrokerKey;
     }
+  | ({ readonly warning: "bridge-duplicates" } & UnresolvedMesh)
   | { readonly warning: "bridge-loop"; readonly bridges: readonly string[] }
   | {
       readonly warning: "unread-key";
@@ -150,6 +152,8 @@ function formatWarning(warning: ConfigWarning): string {
         "which is being removed. The bridge keeps the destination declared and may stop it from " +
         "draining. Change the bridge's target, or remove the bridge first"
       );
+    case "bridge-duplicates":
+      return describeUnresolvedMesh(warning);
     case "bridge-loop":
       return (
         `jmsBridges ${warning.bridges.join(", ")}: messages return to the source. SpanMQ ` +

@@ -22,6 +22,8 @@ export interface BridgeEnds {
   readonly unmatched?: TargetProvider | "dead-letter" | "discard" | undefined;
   /** Remembers transferred messages across restarts. @default the last 20,000, in memory */
   readonly store?: Audit<null> | undefined;
+  /** Trail marks of the topics that the source's messages reach through other bridges. */
+  readonly coveredMarks?: readonly string[] | undefined;
 }
 
 export type BridgeEvent =

@@ -76,14 +76,17 @@ export function toTargetMessage(
 }
 
 /** Returns the message for the `unmatched` target. */
-export function toUnmatchedMessage({ message, id }: Transfer, now: number): TargetMessage {
+export function toUnmatchedMessage(
+  { message, id }: Pick<Transfer, "message" | "id">,
+  now: number,
+): TargetMessage {
   const { bridgeTrail: _trail, ...content } = message;
   return { ...content, id, timestamp: now };
 }
 
 /** A dead letter is persistent, never expires, and has its cause in ActiveMQ's property. */
 export function toDeadLetter(
-  transfer: Transfer,
+  transfer: Pick<Transfer, "message" | "id">,
   { reason, detail }: DeadLetterCause,
   now: number,
 ): TargetMessage {
@@ -101,8 +104,8 @@ export function toDeadLetter(
   };
 }
 
-function toRoute({ source, target }: BridgeEnds): BridgeRoute {
-  return { sourceId: source.address, targetId: target.address };
+function toRoute({ source, target, coveredMarks }: BridgeEnds): BridgeRoute {
+  return { sourceId: source.address, targetId: target.address, coveredMarks };
 }
 
 function serializeBody(body: BridgeBody): string | Uint8Array {
