@@ -17,6 +17,8 @@ const maxSilenceMs = 30_000;
 const closeTimeoutMs = 5_000;
 /** Deliveries from the oldest unsettled one to the newest. rhea allocates them on demand. */
 const sessionCapacity = 65_536;
+/** AMQP limits traffic in frames, so small frames let a source limit it in bytes. */
+export const maxIncomingFrameBytes = 8_192;
 
 interface Settings {
   readonly login: AmqpLogin | undefined;
@@ -46,6 +48,7 @@ export class AmqpConnection {
       // A user name without a password selects SASL ANONYMOUS.
       ...(login ?? { username: "anonymous" }),
       reconnect: false,
+      max_frame_size: maxIncomingFrameBytes,
       idle_time_out: heartbeatIntervalMs,
       connection_details: () => ({
         host,
@@ -60,6 +63,10 @@ export class AmqpConnection {
 
   get isArtemis(): boolean {
     return /artemis/i.test(String(this.#connection.properties?.product));
+  }
+
+  get isClassic(): boolean {
+    return this.#connection.properties?.product === "ActiveMQ";
   }
 
   async open(): Promise<void> {

@@ -8,6 +8,7 @@ import {
 import { parseOptions } from "../parse-options.ts";
 import { AmqpConnection } from "./connection.ts";
 import { loadLogin, loadTlsOptions } from "./credentials.ts";
+import { DeadLetterQueue } from "./dead-letters.ts";
 import { type AmqpOptions, amqpOptionsSchema, parseBrokerUrl } from "./options.ts";
 import { Quarantine } from "./quarantine.ts";
 import { openSource } from "./source.ts";
@@ -30,7 +31,12 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
       const isDurable = endpoint.destination.kind === "topic" && !!context.subscriptionName;
       const containerId = isDurable ? (context.clientId ?? context.bridgeName) : undefined;
       return connect(endpoint, context, containerId, (connection) =>
-        openSource(connection, endpoint.destination, context),
+        openSource(
+          connection,
+          endpoint.destination,
+          context,
+          createDeadLetterQueue(endpoint, context, connection),
+        ),
       );
     },
   };
@@ -75,6 +81,20 @@ function parseEndpoint(options: AmqpOptions) {
   const address = `${urls.join(",")}/${toDestinationKey(destination)}`;
   const kind = destination.kind as "queue" | "topic";
   return { ...data, brokers, destination, kind, address, credentials };
+}
+
+function createDeadLetterQueue(
+  endpoint: Endpoint,
+  context: ConnectContext,
+  source: AmqpConnection,
+): DeadLetterQueue {
+  const brokers = endpoint.brokers.filter(({ url }) => url === source.url);
+  return new DeadLetterQueue(endpoint.destination, source, (queue, reportFailure) => {
+    const ownContext = { ...context, reportFailure, onAbandoned: () => {} };
+    return connect({ ...endpoint, brokers }, ownContext, undefined, (connection) =>
+      openTarget(connection, queue, new Quarantine()),
+    );
+  });
 }
 
 /** Tries the brokers in order. Each gets an equal share of the time that is left. */

@@ -14,6 +14,11 @@ const codec = rhea.types as unknown as {
   Map32(keysAndValues: Typed[]): Typed;
 };
 const coordinatorDescriptor = 0x30;
+const transactionalStateDescriptor = 0x34;
+/** The position of `state` in a transfer frame. rhea's setter for that field throws. */
+const transferStateIndex = 7;
+/** A transaction id has at most 32 bytes. The rest is its encoding. */
+const transactionalStateBytes = 64;
 
 /** Reads 64-bit integers and timestamps as eight bytes, because rhea rounds some beyond 2^53. */
 export class ExactReader extends codec.Reader {
@@ -81,6 +86,64 @@ export function interceptOutcomes(
     if (!state?.descriptor) return;
     for (let id = first; id <= (last ?? first); id++) listener(id, state);
   };
+}
+
+/**
+ * Adds transacted sends to a session. `transactionIds` maps a delivery's id to its transaction.
+ * The outcome of such a delivery raises the same event as that of any other.
+ */
+export function enableTransactedSends(
+  session: Session,
+  transactionIds: ReadonlyMap<number, Typed>,
+): void {
+  const internals = session as unknown as {
+    output(frame: { delivery_id?: number; value: Typed[] }, payload?: Buffer): void;
+    outgoing: {
+      on_disposition(fields: { state?: Typed }): void;
+      compute_max_payload(tag: Buffer): number | undefined;
+    };
+  };
+  const { outgoing, output } = internals;
+  const { on_disposition: onDisposition, compute_max_payload: getMaxPayload } = outgoing;
+  internals.output = (frame, payload) => {
+    const id = transactionIds.get(frame.delivery_id ?? -1);
+    if (id)
+      frame.value[transferStateIndex] = rhea.types.wrap_described(
+        [id],
+        transactionalStateDescriptor,
+      );
+    output.call(session, frame, payload);
+  };
+  outgoing.compute_max_payload = (tag) => {
+    const bytes = getMaxPayload.call(outgoing, tag);
+    return bytes && bytes - transactionalStateBytes;
+  };
+  outgoing.on_disposition = (fields) => {
+    const { state } = fields;
+    if (state?.descriptor?.value === transactionalStateDescriptor) fields.state = state.value[1];
+    onDisposition.call(outgoing, fields);
+  };
+}
+
+/**
+ * Lets the broker send `maxFrames` ahead, and grants no further frames while `isFull`. rhea's own
+ * session window counts deliveries, and cannot be redefined in place.
+ */
+export function limitIncomingFrames(
+  session: Session,
+  maxFrames: number,
+  isFull: () => boolean,
+): void {
+  type Incoming = Record<"window" | "max_transfer_id" | "next_transfer_id", number>;
+  const internals = session as unknown as { incoming: Incoming };
+  const original = internals.incoming;
+  function getWindow(): number {
+    const granted = internals.incoming.max_transfer_id - internals.incoming.next_transfer_id;
+    return Math.min(original.window, isFull() ? Math.max(0, granted) : maxFrames);
+  }
+  internals.incoming = Object.create(original, { window: { get: getWindow } });
+  // rhea renews the window only when it has other work, which would stall a very large message.
+  interceptFrames(session, "on_transfer", () => session.connection._register());
 }
 
 /** Writes the frames that rhea would write on the next tick. */

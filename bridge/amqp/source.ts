@@ -8,9 +8,10 @@ import {
   type SourceDelivery,
 } from "../../core/jms-bridge/runner/provider.ts";
 import { decodeMessage } from "./codec/decode.ts";
-import type { AmqpConnection } from "./connection.ts";
+import { type AmqpConnection, maxIncomingFrameBytes } from "./connection.ts";
+import type { DeadLetterQueue } from "./dead-letters.ts";
 import { AmqpConnectionError } from "./errors.ts";
-import { receiveUndecoded } from "./rhea-internals.ts";
+import { limitIncomingFrames, receiveUndecoded } from "./rhea-internals.ts";
 import { TransactedAcknowledger } from "./transactions.ts";
 
 const longPollMs = 1_000;
@@ -26,6 +27,7 @@ export async function openSource(
   connection: AmqpConnection,
   destination: Destination,
   context: SourceContext,
+  deadLetters: DeadLetterQueue,
 ): Promise<SourceConnection<AmqpDelivery>> {
   const session = connection.openSession();
   receiveUndecoded(session);
@@ -35,7 +37,7 @@ export async function openSource(
       ? new TransactedAcknowledger(connection, session)
       : undefined;
   await transactions?.begin();
-  return new AmqpSource(connection, receiver, context.maxInFlight, transactions);
+  return new AmqpSource(connection, receiver, context.maxInFlight, transactions, deadLetters);
 }
 
 async function attachReceiver(
@@ -88,6 +90,8 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
   readonly #maxPrefetch: number;
   readonly #transactions: TransactedAcknowledger | undefined;
   readonly #prefetched: { readonly bytes: Buffer; readonly transfer: Delivery }[] = [];
+  readonly #deadLetters: DeadLetterQueue;
+  #prefetchedBytes = 0;
   #credit = 0;
   /** The size of the largest recent message. It decays as smaller messages arrive. */
   #messageBytes = 0;
@@ -98,27 +102,46 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     receiver: Receiver,
     maxPrefetch: number,
     transactions: TransactedAcknowledger | undefined,
+    deadLetters: DeadLetterQueue,
   ) {
     this.#connection = connection;
     this.#receiver = receiver;
     this.#maxPrefetch = maxPrefetch;
     this.#transactions = transactions;
+    this.#deadLetters = deadLetters;
+    // Credit counts messages, so credit that was granted for small ones also admits large ones.
+    const maxFrames = maxPrefetchBytes / maxIncomingFrameBytes;
+    limitIncomingFrames(receiver.session, maxFrames, () => this.#isFull());
     receiver.on("message", (event: { message?: Buffer; delivery: Delivery }) => {
       const bytes = event.message ?? Buffer.alloc(0);
       this.#credit--;
+      this.#prefetchedBytes += bytes.length;
       this.#messageBytes = Math.max(bytes.length, this.#messageBytes * 0.99);
       this.#prefetched.push({ bytes, transfer: event.delivery });
       this.#onArrival?.();
     });
   }
 
-  async receive(maxMessages: number): Promise<readonly AmqpDelivery[]> {
+  async receive(
+    maxMessages: number,
+    maxBytes = Number.POSITIVE_INFINITY,
+  ): Promise<readonly AmqpDelivery[]> {
     this.#connection.throwIfEnded();
     this.#grantCredit();
     if (this.#prefetched.length === 0) await this.#waitForArrival();
-    return this.#prefetched
-      .splice(0, maxMessages)
-      .map(({ bytes, transfer }) => ({ ...decodeMessage(bytes, this.#connection), transfer }));
+    const wasFull = this.#isFull();
+    const deliveries: AmqpDelivery[] = [];
+    let takenBytes = 0;
+    for (const { bytes, transfer } of this.#prefetched) {
+      deliveries.push({ ...decodeMessage(bytes, this.#connection), transfer });
+      takenBytes += bytes.length;
+      if (deliveries.length >= maxMessages || takenBytes >= maxBytes) break;
+    }
+    this.#prefetched.splice(0, deliveries.length);
+    this.#prefetchedBytes -= takenBytes;
+    // Tells the broker that it may send frames again.
+    if (wasFull) this.#connection.flush();
+    return deliveries;
   }
 
   async acknowledge(deliveries: readonly AmqpDelivery[]): Promise<void> {
@@ -128,19 +151,21 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     else for (const transfer of transfers) transfer.accept();
   }
 
-  async deadLetter({ transfer }: AmqpDelivery, { reason, detail }: DeadLetterCause): Promise<void> {
+  async deadLetter(delivery: AmqpDelivery, cause: DeadLetterCause): Promise<boolean> {
     this.#connection.throwIfEnded();
-    // rhea gives two adjacent deliveries of one tick the outcome of the first. Without the flushes,
-    // it could accept this message, which would lose it, or reject the next one.
-    this.#connection.flush();
-    transfer.reject({ condition: `spanmq:${reason}`, description: detail });
-    this.#connection.flush();
+    if (!(await this.#deadLetters.store(delivery.message, cause))) return false;
+    await this.acknowledge([delivery]);
+    return true;
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     // Closing the link, unlike detaching it, would remove a durable subscription.
     this.#receiver.detach();
-    return this.#connection.close();
+    await Promise.all([this.#connection.close(), this.#deadLetters.close()]);
+  }
+
+  #isFull(): boolean {
+    return this.#prefetchedBytes >= maxPrefetchBytes;
   }
 
   #grantCredit(): void {

@@ -6,6 +6,7 @@ import { encodeMessage } from "./codec/encode.ts";
 import type { AmqpConnection } from "./connection.ts";
 import { describeFailure, type Failure } from "./errors.ts";
 import type { Fingerprint, Quarantine } from "./quarantine.ts";
+import { TimedSends } from "./timed-sends.ts";
 
 /** How long a broker must keep rejecting a message without a known cause before it is given up. */
 const unexplainedRejectionMs = 10_000;
@@ -28,9 +29,12 @@ export async function openTarget(
   return new AmqpTarget(connection, sender, destination, quarantine, maxBytes);
 }
 
-interface PendingSend {
+interface SentMessage {
   readonly id: string;
   readonly fingerprint: Fingerprint;
+}
+
+interface PendingSend extends SentMessage {
   resolve(result: TargetResult): void;
 }
 
@@ -46,6 +50,8 @@ class AmqpTarget implements TargetConnection {
   readonly #firstRejectedAt = new Map<string, number>();
   /** The last of the sends that wait for the one before them. */
   #lastSingleSend: Promise<void> | undefined;
+  #timedSends: TimedSends | undefined;
+  #activeSends = 0;
 
   constructor(
     connection: AmqpConnection,
@@ -71,8 +77,17 @@ class AmqpTarget implements TargetConnection {
     this.#onOutcome("settled", () => ({ status: "failed", detail: "The broker gave no outcome." }));
   }
 
-  send(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]> {
-    return Promise.all(messages.map((message) => this.#sendInTurn(message)));
+  async send(
+    messages: readonly TargetMessage[],
+    maxBlockedMs?: number,
+  ): Promise<readonly TargetResult[]> {
+    const deadline = maxBlockedMs === undefined ? undefined : performance.now() + maxBlockedMs;
+    this.#activeSends++;
+    try {
+      return await Promise.all(messages.map((message) => this.#sendInTurn(message, deadline)));
+    } finally {
+      this.#activeSends--;
+    }
   }
 
   /**
@@ -80,18 +95,21 @@ class AmqpTarget implements TargetConnection {
    * therefore counts as blocked, and missing heartbeats reveal a dead broker.
    */
   isBlocked(): boolean {
-    return this.#pending.size > 0;
+    return this.#activeSends > 0;
   }
 
   close(): Promise<void> {
     return this.#connection.close();
   }
 
-  async #sendInTurn(message: TargetMessage): Promise<TargetResult> {
-    if (!this.#quarantine.sendsSingly && !this.#lastSingleSend) return this.#sendMessage(message);
+  async #sendInTurn(message: TargetMessage, deadline?: number): Promise<TargetResult> {
+    if (!this.#quarantine.sendsSingly && !this.#lastSingleSend)
+      return this.#sendMessage(message, deadline);
     const previous = this.#lastSingleSend;
     // The extra object keeps this promise from waiting for the broker's answer.
-    const turn = Promise.resolve(previous).then(() => ({ result: this.#sendMessage(message) }));
+    const turn = Promise.resolve(previous).then(() => ({
+      result: this.#sendMessage(message, deadline),
+    }));
     const finished = turn.then(async ({ result }) => {
       if (this.#quarantine.sendsSingly) await result;
       if (this.#lastSingleSend === finished) this.#lastSingleSend = undefined;
@@ -100,7 +118,7 @@ class AmqpTarget implements TargetConnection {
     return (await turn).result;
   }
 
-  #sendMessage(message: TargetMessage): TargetResult | Promise<TargetResult> {
+  #sendMessage(message: TargetMessage, deadline?: number): TargetResult | Promise<TargetResult> {
     let bytes: Buffer;
     try {
       bytes = encodeMessage(message, this.#destination, this.#connection);
@@ -115,13 +133,31 @@ class AmqpTarget implements TargetConnection {
     const fingerprint = { size: bytes.length, body: message.body };
     const rejection = this.#quarantine.findRejection(fingerprint);
     if (rejection) return rejection;
-    // rhea queues the message, in order, until the broker grants credit.
-    return this.#connection
-      .wait<TargetResult>((resolve) => {
-        const delivery = this.#sender.send(bytes, undefined, 0);
-        this.#pending.set(delivery, { id: message.id, fingerprint, resolve });
-      })
-      .catch((error: Error) => ({ status: "failed", detail: error.message }));
+    const sent = { id: message.id, fingerprint };
+    const sending =
+      deadline === undefined
+        ? this.#transmit(bytes, sent)
+        : this.#transmitBefore(deadline, bytes, sent);
+    return sending.catch((error: Error) => ({ status: "failed", detail: error.message }));
+  }
+
+  async #transmitBefore(deadline: number, bytes: Buffer, sent: SentMessage): Promise<TargetResult> {
+    this.#connection.throwIfEnded();
+    this.#timedSends ??= new TimedSends(this.#connection, this.#sender);
+    return this.#timedSends.send((onQueued) => this.#transmit(bytes, sent, onQueued), deadline);
+  }
+
+  /** rhea queues the message, in order, until the broker grants credit. */
+  #transmit(
+    bytes: Buffer,
+    { id, fingerprint }: SentMessage,
+    onQueued?: (delivery: Delivery) => void,
+  ): Promise<TargetResult> {
+    return this.#connection.wait((resolve) => {
+      const delivery = this.#sender.send(bytes, undefined, 0);
+      this.#pending.set(delivery, { id, fingerprint, resolve });
+      onQueued?.(delivery);
+    });
   }
 
   #onOutcome(event: string, toResult: (id: string, error: Failure) => TargetResult): void {

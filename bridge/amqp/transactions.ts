@@ -21,25 +21,19 @@ const descriptors = {
  */
 export class TransactedAcknowledger {
   readonly #connection: AmqpConnection;
-  readonly #coordinator: Sender;
-  readonly #requests = new Map<number, (outcome: Typed) => void>();
+  readonly #coordinator: Coordinator;
   #transactionId: Typed | undefined;
   #waiting: Delivery[] | undefined;
   #lastCommit: Promise<void> = Promise.resolve();
 
   constructor(connection: AmqpConnection, session: Session) {
     this.#connection = connection;
-    this.#coordinator = openCoordinator(session);
-    interceptOutcomes(session, (id, outcome) => {
-      this.#requests.get(id)?.(outcome);
-      this.#requests.delete(id);
-    });
+    this.#coordinator = new Coordinator(connection, session);
   }
 
   /** Starts a transaction. Call it once before the first `acknowledge`. */
   async begin(): Promise<void> {
-    const outcome = await this.#request(describe([], descriptors.declare), descriptors.declared);
-    this.#transactionId = outcome.value[0];
+    this.#transactionId = await this.#coordinator.begin();
   }
 
   /** One commit runs at a time. All calls that arrive meanwhile share the next one. */
@@ -60,8 +54,37 @@ export class TransactedAcknowledger {
     this.#waiting = undefined;
     // rhea would otherwise write the commit before the acknowledgements.
     this.#connection.flush();
-    const commit = describe([this.#transactionId, false], descriptors.discharge);
-    await Promise.all([this.#request(commit, descriptors.accepted), this.begin()]);
+    await Promise.all([
+      this.#coordinator.end(this.#transactionId as Typed, "commit"),
+      this.begin(),
+    ]);
+  }
+}
+
+/** Begins and ends local transactions. It must be the only sender of its session. */
+export class Coordinator {
+  readonly #connection: AmqpConnection;
+  readonly #coordinator: Sender;
+  readonly #requests = new Map<number, (outcome: Typed) => void>();
+
+  constructor(connection: AmqpConnection, session: Session) {
+    this.#connection = connection;
+    this.#coordinator = openCoordinator(session);
+    interceptOutcomes(session, (id, outcome) => {
+      this.#requests.get(id)?.(outcome);
+      this.#requests.delete(id);
+    });
+  }
+
+  /** Returns the id of a new transaction. */
+  async begin(): Promise<Typed> {
+    const outcome = await this.#request(describe([], descriptors.declare), descriptors.declared);
+    return outcome.value[0];
+  }
+
+  async end(transactionId: Typed, action: "commit" | "rollback"): Promise<void> {
+    const command = describe([transactionId, action === "rollback"], descriptors.discharge);
+    await this.#request(command, descriptors.accepted);
   }
 
   async #request(command: Typed, expectedOutcome: number): Promise<Typed> {
@@ -72,7 +95,7 @@ export class TransactedAcknowledger {
     });
     if (outcome.descriptor.value === expectedOutcome) return outcome;
     const reason = describeFailure(unwrap(outcome.value[0]) ?? {});
-    this.#connection.fail(`The broker refused a transaction, which AT_MOST_ONCE needs. ${reason}`);
+    this.#connection.fail(`The broker refused a transaction, which the bridge needs. ${reason}`);
     return this.#connection.waitForFailure();
   }
 }

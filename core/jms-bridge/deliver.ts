@@ -84,6 +84,7 @@ export function findTargetFailure(results: readonly SendResult[]): TargetFailure
   if (!hasTargetFailed(results)) return undefined;
   const failures = results.flatMap((result): TargetFailure[] => {
     if (result.status === "accepted") return [];
+    if (result.status === "silent" && result.isBlocked) return [{ kind: "full", why: result.why }];
     const kind = result.status === "refused" ? failureKindByCause[result.cause] : "unavailable";
     return [{ kind, why: result.why }];
   });

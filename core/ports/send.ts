@@ -25,7 +25,12 @@ export type SendResult =
       readonly cause: "missing" | "too-large" | "denied" | "throttled" | "unreached" | "other";
     }
   /** In doubt: the target may have accepted the message, for example before a timeout. */
-  | { readonly status: "silent"; readonly why: string };
+  | {
+      readonly status: "silent";
+      readonly why: string;
+      /** True if the target is connected and its flow control held up the answer. */
+      readonly isBlocked?: boolean;
+    };
 
 /**
  * Sends messages to queues, topics, links and the dead-letter queue. Returns one result per

@@ -21,6 +21,8 @@ const connectTimeoutMs = 6_000;
 const maxSendMs = 15_000;
 /** The end of an invocation is kept for parking unsent messages. */
 const reserveMs = 5_000;
+/** A message that the broker admits at the last moment still needs its answer. */
+const answerReserveMs = 2_000;
 const resendDelayMs = 1_000;
 
 /** Lets the transfer handler send to a provider's target instead of SQS or SNS. */
@@ -123,14 +125,22 @@ async function sendUntil(
   const calls = new CallGuard(nodeHost);
   try {
     for (;;) {
-      const results = await calls.run(() => connection.send([message]), deadline - Date.now());
+      const remainingMs = deadline - Date.now();
+      const maxBlockedMs = remainingMs - Math.min(answerReserveMs, remainingMs / 2);
+      const results = await calls.run(() => connection.send([message], maxBlockedMs), remainingMs);
       const result = results[0] as TargetResult;
       const canResend = result.status === "full" && Date.now() + 2 * resendDelayMs < deadline;
       if (!canResend) return toSendResult(result);
       await wait(resendDelayMs);
     }
   } catch (error) {
-    return { status: "silent", why: `the broker may be full: ${describeFailure(error)}` };
+    // A dead broker looks the same, but it fails the next attempt to connect.
+    const isBlocked = connection.isBlocked?.() ?? false;
+    return {
+      status: "silent",
+      why: `the broker may be full: ${describeFailure(error)}`,
+      isBlocked,
+    };
   }
 }
 

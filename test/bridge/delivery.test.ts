@@ -33,6 +33,14 @@ describe("pipelining", () => {
     expect(world.from.countHeld("queue://in")).toBe(40);
   });
 
+  test("keeps to maxInFlightBytes when large messages follow small ones", async () => {
+    const world = aBridge({ maxInFlightBytes: 200_000 }, { target: { afterBatch: hang } });
+    world.produce(1, 10);
+    world.produce(11, 100, { body: { type: "bytes", bytes: new Uint8Array(50_000) } });
+    await world.runFor(1_000);
+    expect(world.listDelivered()).toEqual(listNumbers(1, 14));
+  });
+
   test("stops receiving at maxInFlightBytes, and sends the batch that cannot fill", async () => {
     const world = aBridge(
       { maxBatchSize: 50, maxInFlightBytes: 200_000 },

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type AmqpOptions,
   amqpSource,
@@ -9,11 +10,14 @@ import {
   sqsSource,
   sqsTarget,
 } from "../../bridge/index.ts";
+import { loadBridgeFile } from "../../cli/bridge-file.ts";
 import { aContext, aTargetMessage, receiveExactly } from "../bridge/amqp/builders.ts";
+import { sendAsDeployed } from "../bridge/deployed-send.ts";
+import { createDirectory } from "../cli/run-cli.ts";
 import { type Broker, type BrokerKind, startBroker } from "./support/broker.ts";
 import { certificateFile, login } from "./support/java.ts";
 import { type JmsClient, startJmsClient } from "./support/jms-client.ts";
-import { samples } from "./support/samples.ts";
+import { emojiSamples, samples } from "./support/samples.ts";
 import { type SqsEmulator, startSqs } from "./support/sqs.ts";
 
 let brokers: Record<BrokerKind, Broker>;
@@ -63,6 +67,13 @@ async function startBridge(
   await bridge.start();
   return Object.assign(bridge, { events });
 }
+
+test("keeps emoji in bodies, headers and properties from Artemis to Artemis", async () => {
+  const { artemis } = brokers;
+  await startBridge(amqpSource(at(artemis, "emoji")), amqpTarget(at(artemis, "emoji.out")));
+  await jms.send(artemis, "emoji", emojiSamples);
+  expect(await jms.receive(artemis, "emoji.out", emojiSamples.length)).toMatchObject(emojiSamples);
+});
 
 describe.for(["classic", "artemis"] as const)("%s", (kind) => {
   let broker: Broker;
@@ -192,6 +203,27 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
     await eventually(() => back.counters).toMatchObject({ echoCount: 1, messageCount: 0 });
   });
 
+  test("six bridges in one file deliver once to each of three topics", async () => {
+    vi.stubEnv("TEST_AMQP_PASSWORD", login.password);
+    const credentials = { username: login.username, passwordEnv: "TEST_AMQP_PASSWORD" };
+    const jmsBridges = ["ab", "ac", "ba", "bc", "ca", "cb"].map((name) => ({
+      name,
+      qualityOfServiceMode: "DUPLICATES_OK",
+      source: at(broker, `topic://mesh.${name[0]}`, { credentials }),
+      target: at(broker, `topic://mesh.${name[1]}`, { credentials }),
+    }));
+    const file = join(createDirectory({ "mesh.json": { jmsBridges } }), "mesh.json");
+    const bridges = (await loadBridgeFile(file, () => {})).map(({ bridge }) => bridge);
+    for (const bridge of bridges) {
+      onTestFinished(() => bridge.stop());
+      await bridge.start();
+    }
+    await sendTexts("topic://mesh.a", ["m"]);
+    await eventually(() => bridges.map(({ counters }) => counters)).toMatchObject(
+      [1, 1, 0, 0, 0, 0].map((messageCount) => ({ messageCount, echoCount: 1 - messageCount })),
+    );
+  });
+
   test("names a wrong password as the cause, and recovers when it is corrected", async () => {
     let password = "wrong";
     const target = to("login.out", { credentials: () => ({ ...login, password }) });
@@ -235,7 +267,34 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
     await sendTexts("sizes", ["a", large, "b"]);
     await startBridge(from("sizes"), to("sizes.out", { maxMessageBytes: 2_000 }));
     expect(await receiveTexts("sizes.out", 2)).toEqual(["a", "b"]);
-    expect(await receiveTexts("ActiveMQ.DLQ", 1)).toEqual([large]);
+    const [deadLetter] = await jms.receive(broker, kind === "classic" ? "ActiveMQ.DLQ" : "DLQ", 1);
+    expect(deadLetter?.body).toBe(large);
+    expect(deadLetter?.properties?.dlqDeliveryFailureCause).toContain("too-large");
+    await eventually(() => broker.depth("sizes")).toBe(0);
+  });
+
+  test("a deployed bridge leaves no copy behind in a queue that blocks its sends", async () => {
+    const filler = await to("full.block").connect(aContext());
+    await filler.send(
+      [aTargetMessage({ body: { type: "text", text: "x".repeat(300_000) } })],
+      30_000,
+    );
+    await filler.close();
+    expect(await sendAsDeployed(to("full.block"))).toMatchObject({ cause: "throttled" });
+    await receiveTexts("full.block", 1);
+    expect(await sendAsDeployed(to("full.block"), 60_000)).toEqual({ status: "accepted" });
+    await receiveTexts("full.block", 1);
+    await sendTexts("full.block", ["last"]);
+    expect(await receiveTexts("full.block", 1)).toEqual(["last"]);
+  });
+
+  test("moves a run of large messages that exceeds the prefetch limit", async () => {
+    await sendTexts("run", [...Array(20).fill("small"), ...Array(30).fill("x".repeat(900_000))]);
+    await startBridge(from("run"), to("run.out"), {
+      qualityOfServiceMode: "AT_MOST_ONCE",
+      maxInFlightBytes: 1_000,
+    });
+    await eventually(() => broker.depth("run.out")).toBe(50);
   });
 
   test("dead-letters a message that exceeds the broker's own limit, with the reason", async () => {

@@ -24,13 +24,17 @@ export class HeldMessages {
     this.#source = source;
   }
 
+  get freeBytes(): number {
+    return this.#context.settings.maxInFlightBytes - this.#bytes;
+  }
+
   /** How many more messages the bridge may receive now. */
   get capacity(): number {
     const { settings } = this.#context;
     const byBytes =
       this.#expectedBytes === undefined
         ? firstReceiveLimit
-        : Math.ceil((settings.maxInFlightBytes - this.#bytes) / this.#expectedBytes);
+        : Math.ceil(this.freeBytes / this.#expectedBytes);
     return Math.max(0, Math.min(getMaxInFlight(settings) - this.#transfers.size, byBytes));
   }
 

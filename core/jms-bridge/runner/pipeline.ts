@@ -122,14 +122,26 @@ export class Pipeline {
     for (;;) {
       await this.#waitUntilActive(() => this.#held.capacity > 0);
       if (session.isEnding) return;
-      const deliveries = await this.#connections.source.receive(this.#held.capacity);
-      await this.#waitUntilActive(() => true);
-      if (session.isEnding) return;
-      for (const delivery of deliveries) this.#admit(delivery);
-      this.advance();
+      const { capacity, freeBytes } = this.#held;
+      const deliveries = await this.#connections.source.receive(capacity, freeBytes);
+      await this.#admitAll(deliveries);
       if (deliveries.length === 0)
         await session.monitor.waitUntil(() => session.isEnding, emptyReceiveDelayMs);
     }
+  }
+
+  /** A source may return more bytes than the bridge has room for. The rest then waits here. */
+  async #admitAll(deliveries: readonly SourceDelivery[]): Promise<void> {
+    await this.#waitUntilActive(() => true);
+    for (const delivery of deliveries) {
+      if (this.#held.freeBytes <= 0) {
+        this.advance();
+        await this.#waitUntilActive(() => this.#held.freeBytes > 0);
+      }
+      if (this.#session.isEnding) return;
+      this.#admit(delivery);
+    }
+    if (!this.#session.isEnding) this.advance();
   }
 
   #waitUntilActive(condition: () => boolean): Promise<void> {

@@ -61,8 +61,10 @@ export interface SourceConnection<Delivery extends SourceDelivery = SourceDelive
   /**
    * Waits for messages and returns up to `maxMessages`, in order. It may return none after a long
    * poll. Calls never overlap. A pending call must return or throw when the connection closes.
+   *
+   * @param maxBytes The room that the bridge has. Stop after the message that reaches this size.
    */
-  receive(maxMessages: number): Promise<readonly Delivery[]>;
+  receive(maxMessages: number, maxBytes?: number): Promise<readonly Delivery[]>;
   /**
    * Removes exactly these messages from the source. Calls may overlap. In AT_MOST_ONCE, it must not
    * resolve until the source has processed the acknowledgement.
@@ -110,8 +112,11 @@ export interface TargetConnection {
   /**
    * Sends messages in order and returns one result for each. Throwing means that all have `failed`.
    * To keep order, do not store a message after an earlier one of the call was `full` or `failed`.
+   *
+   * @param maxBlockedMs Set by a caller that cannot wait indefinitely. After this time, the target
+   * may withdraw a message that flow control holds up, and report it as `full`.
    */
-  send(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]>;
+  send(messages: readonly TargetMessage[], maxBlockedMs?: number): Promise<readonly TargetResult[]>;
   /** True while flow control holds up a `send`. The bridge then waits instead of timing out. */
   isBlocked?(): boolean;
   /** Disconnects. A pending `send` must return or throw. Safe to call twice. */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
-import rhea, { type Container } from "rhea";
+import rhea, { type Container, type ReceiverOptions } from "rhea";
 import { onTestFinished } from "vitest";
 
 export const fakeLogin = { username: "bridge", password: "fake-password" };
@@ -13,8 +13,8 @@ export interface FakeBroker {
 }
 
 /** Listens on loopback until the current test ends. It accepts `fakeLogin` and every link. */
-export async function startFakeBroker(): Promise<FakeBroker> {
-  const events = rhea.create_container({ autoaccept: false });
+export async function startFakeBroker(options: ReceiverOptions = {}): Promise<FakeBroker> {
+  const events = rhea.create_container({ autoaccept: false, ...options });
   events.sasl_server_mechanisms.enable_plain(
     (username: string, password: string) =>
       username === fakeLogin.username && password === fakeLogin.password,

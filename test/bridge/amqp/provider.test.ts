@@ -122,21 +122,48 @@ describe("connecting", () => {
 });
 
 describe("source", () => {
-  test("keeps different outcomes of one tick apart", async () => {
+  test.for([
+    { rule: "removes a dead letter once DLQ has it", from: "q", accepts: true, isMoved: true },
+    { rule: "keeps a dead letter that DLQ refuses", from: "q", accepts: false, isMoved: false },
+    { rule: "keeps a dead letter that is in DLQ", from: "DLQ", accepts: true, isMoved: false },
+  ])("$rule", async ({ from, accepts, isMoved }) => {
     const { url, events } = await startFakeBroker();
-    const outcomes: string[] = [];
-    events.once("sendable", ({ sender }) => {
-      for (const body of "abcd") sender.send({ body });
+    const steps: string[] = [];
+    events.once("sendable", ({ sender }) => sender.send({ body: "a" }));
+    events.on("message", ({ receiver, delivery, message }) => {
+      if (!accepts) return delivery.reject({ condition: "amqp:unauthorized-access" });
+      steps.push(receiver.target.address, message.application_properties.dlqDeliveryFailureCause);
+      delivery.accept();
     });
-    for (const name of ["accepted", "rejected"]) events.on(name, () => outcomes.push(name));
+    for (const name of ["accepted", "rejected"]) events.on(name, () => steps.push(name));
+    const source = await amqpSource(optionsFor(url, { destination: from })).connect(aContext());
+    for (const delivery of await receiveExactly(source, 1))
+      expect(await source.deadLetter?.(delivery, { reason: "echo", detail: "why" })).toBe(isMoved);
+    await source.close();
+    await eventually(() => steps).toEqual(isMoved ? ["DLQ", "echo: why", "accepted"] : []);
+  });
+
+  test("stops prefetching when large messages follow a small one, and then resumes", async () => {
+    const { url, events } = await startFakeBroker();
+    const sendable = once(events, "sendable");
     const source = await amqpSource(optionsFor(url)).connect(aContext());
-    const settled = (await receiveExactly(source, 4)).map((delivery, index) =>
-      index % 2 === 0
-        ? source.acknowledge([delivery])
-        : source.deadLetter?.(delivery, { reason: "too-large", detail: "" }),
-    );
-    await Promise.all(settled);
-    await eventually(() => outcomes).toEqual(["accepted", "rejected", "accepted", "rejected"]);
+    const first = receiveExactly(source, 1);
+    const [{ sender, session }] = await sendable;
+    sender.send({ body: "small" });
+    await first;
+    for (let count = 0; count < 30; count++) sender.send({ body: Buffer.alloc(2 ** 20) });
+    await receiveExactly(source, 1);
+    await eventually(() => sender.delivery_count > 9 && session.outgoing.transfer_window()).toBe(0);
+    expect(sender.delivery_count).toBeLessThan(20);
+    expect(await source.receive(100, 1)).toHaveLength(1);
+    expect(await receiveExactly(source, 28)).toHaveLength(28);
+  });
+
+  test("receives a message that is larger than the prefetch limit", async () => {
+    const { url, events } = await startFakeBroker();
+    events.once("sendable", ({ sender }) => sender.send({ body: Buffer.alloc(9 * 2 ** 20) }));
+    const source = await amqpSource(optionsFor(url)).connect(aContext());
+    expect(await receiveExactly(source, 1)).toHaveLength(1);
   });
 
   test("refuses a broker that ignores the selector", async () => {

@@ -16,9 +16,20 @@ const values = {
   nothing: null,
 };
 
+const emoji = { face: "String:😀", family: "String:👩‍👩‍👧 𝄞" };
+
+/** For Artemis only, because Classic's OpenWire client garbles emoji outside a text body. */
+export const emojiSamples: readonly JmsMessage[] = [
+  { kind: "text", body: "😀".repeat(50_000), properties: emoji },
+  { kind: "map", body: { ...emoji, "🔑": "String:key" } },
+  { kind: "stream", body: Object.values(emoji) },
+  { body: "😀", correlationId: "order 😀", type: "📦", properties: { JMSXGroupID: "String:🧵" } },
+];
+
 /** Messages that a Java consumer must see exactly as the Java producer wrote them. */
 export const samples: readonly JmsMessage[] = [
   { kind: "text", body: "héllo 😀 \u0001", properties: values },
+  { kind: "text", body: "😀" },
   { kind: "text", body: "" },
   { kind: "text" },
   { kind: "text", body: "large ".repeat(50_000) },
