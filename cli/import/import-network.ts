@@ -1,8 +1,8 @@
 import { distance } from "fastest-levenshtein";
+import type { NetworkInput } from "../../core/config/define-network.ts";
 import { checkStackLimits } from "../../core/config/deployment/stack-limits.ts";
 import type { Network } from "../../core/config/network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";
-import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type ConfigFault, describeConfigFault } from "../../core/config/validation/fault.ts";
 import { readPath } from "../../core/config/validation/raw-input.ts";
 import { describeConfigWarning } from "../../core/config/warnings/warning.ts";
