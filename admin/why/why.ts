@@ -78,10 +78,11 @@ function summarize(
   { message, from, basis, brokers }: RouteQuestion,
   routes: readonly FlowRoute[],
 ): string {
+  const local = brokers.get(from)?.consumers.length ? "a consumer there" : "a consumer";
   const listTargets = (verdict: ReturnType<typeof getVerdict>): string =>
     routes
       .filter((route) => getVerdict(route) === verdict)
-      .map(({ to }) => (to === from ? "a consumer there" : to))
+      .map(({ to }) => (to === from ? local : to))
       .join(", ");
   const verbs =
     basis === "file"

@@ -1,0 +1,226 @@
+import { distance } from "fastest-levenshtein";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import type { FlowCauseCode, FlowExplanation, WhyRequest } from "../../admin/types/why.ts";
+import { explainLiveFlow, explainPlannedFlow } from "../../admin/why/why.ts";
+import { readBrokerRecord } from "../../core/broker/state/rows.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { parseNetwork } from "../../core/config/parse-network.ts";
+import { type SimulatedNetwork, simulate } from "../support/simulator/network.ts";
+import { consume } from "../support/simulator/shortcuts.ts";
+import { chain, mesh, networkOf, pair } from "../support/simulator/topologies.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
+
+const queue = "queue://orders.new";
+const declared = { brokers: { a: { queues: ["orders.new"] }, b: { queues: ["orders.new"] } } };
+const silentPeer = { brokers: { b: { advisorySupport: false } } };
+const staticInclude = { staticallyIncludedDestinations: [queue] };
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Asks about a simulated network at its virtual time. */
+async function ask(net: SimulatedNetwork, request: Partial<WhyRequest> = {}, unreadable = "") {
+  vi.spyOn(Date, "now").mockImplementation(net.now);
+  const brokers = net.brokers().map(async ({ slice: config, stateStore }) => {
+    const input = { network: "test", brokers: { [config.broker]: { region } } };
+    const fake = createFakeBroker(input, config.broker, () => ({
+      Attributes: { ApproximateNumberOfMessages: String(net.depth(config.broker, queue)) },
+    }));
+    return {
+      ...fake,
+      config,
+      stateStore,
+      record: (await readBrokerRecord(stateStore)) ?? fake.record,
+    };
+  });
+  const network = toNetwork(await Promise.all(brokers));
+  const open = (name: string) =>
+    name === unreadable ? Promise.reject(new Error("denied")) : network.open(name);
+  return explainLiveFlow({ ...network, open }, { destination: queue, from: "a", ...request });
+}
+
+function askFile(input: NetworkInput, request: Partial<WhyRequest> = {}): FlowExplanation {
+  const parsed = parseNetwork(input, { distance, account: "000000000000" });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.faults));
+  return explainPlannedFlow(parsed.network, { destination: queue, from: "a", ...request });
+}
+
+function listCodes({ routes }: FlowExplanation, blocking = true): string[] {
+  return routes.flatMap(({ causes }) =>
+    causes.filter((cause) => cause.blocking === blocking).map(({ code }) => code),
+  );
+}
+
+/** Sends a message at a, and returns the causes that the brokers log. */
+async function sendAndListLogged(net: SimulatedNetwork): Promise<string[]> {
+  for (const { outcomes } of net.brokers()) outcomes.length = 0;
+  net.send("a", queue, ["m"]);
+  await net.run(30_000);
+  const steps = net.brokers().flatMap(({ outcomes }) => outcomes.flatMap((each) => each.steps));
+  return steps.flatMap(({ causes = [] }) => causes.map(({ code }) => code));
+}
+
+describe("why agrees with the brokers, live and on a file", () => {
+  it.each<[string, NetworkInput, string, FlowCauseCode[]]>([
+    ["a working link", networkOf(pair), "b", []],
+    [
+      "an exclusion",
+      networkOf(pair, { excludedDestinations: ["queue://orders.>"] }, declared),
+      "b",
+      ["excluded"],
+    ],
+    [
+      "an include list",
+      networkOf(pair, { dynamicallyIncludedDestinations: ["queue://x"] }, declared),
+      "b",
+      ["not-included"],
+    ],
+    ["a static bridge", networkOf(pair, { staticBridge: true }), "b", ["not-included"]],
+    [
+      "a destinationFilter",
+      networkOf(pair, { destinationFilter: "Queue.x" }),
+      "b",
+      ["demand-ignored"],
+    ],
+    ["a chain with TTL 1", networkOf(chain(3)), "c", ["consumer-ttl", "message-ttl"]],
+    ["a low messageTTL", networkOf(chain(3), { consumerTTL: 2 }), "c", ["message-ttl"]],
+    ["a chain with TTL 2", networkOf(chain(3), { networkTTL: 2 }), "c", []],
+    [
+      "a static first hop",
+      networkOf(chain(3), { messageTTL: 2 }, { connectors: { "a b": staticInclude } }),
+      "c",
+      [],
+    ],
+    ["autoStart off", networkOf(pair, { autoStart: false }), "b", ["link-stopped"]],
+    [
+      "a detour",
+      networkOf(mesh(3), { networkTTL: 2 }, { connectors: { "a c": { autoStart: false } } }),
+      "c",
+      [],
+    ],
+    ["advisories off", networkOf(pair, {}, silentPeer), "b", ["advisories-off"]],
+    ["a static include without advisories", networkOf(pair, staticInclude, silentPeer), "b", []],
+    ["a link in the wrong direction", networkOf("b -> a"), "b", ["no-link"]],
+  ])("for %s", async (_title, input, to, codes) => {
+    const net = await simulate(input);
+    const consumer = await consume(net, to, queue);
+    const logged = await sendAndListLogged(net);
+
+    expect(consumer.bodies()).toEqual(codes.length === 0 ? ["m"] : []);
+    expect(listCodes(await ask(net, { to }))).toEqual(codes);
+    expect(listCodes(askFile(input, { to }))).toEqual(codes);
+    // A broker knows neither its peers' settings nor the consumers that no link leads to.
+    const knowable = codes.filter((code) => code !== "advisories-off" && code !== "no-link");
+    expect(logged).toEqual(expect.arrayContaining(knowable));
+  });
+});
+
+describe("why on a running network", () => {
+  it("reports a stopped link and then a failing one, also in the log", async () => {
+    const net = await simulate(networkOf(pair));
+    await consume(net, "b", queue);
+    await net.command("a", "to-b", "stop");
+    await net.run();
+    expect((await ask(net)).routes[0]?.causes).toMatchObject([
+      { command: ["link", "start", "a:to-b"] },
+    ]);
+    expect(await sendAndListLogged(net)).toEqual(["link-stopped"]);
+
+    await net.command("a", "to-b", "start");
+    await net.run();
+    expect((await ask(net)).flows).toBe(true);
+    expect(await sendAndListLogged(net)).toEqual([]);
+
+    net.cut("a", "b");
+    await net.run(600_000);
+    expect(listCodes(await ask(net))).toEqual(["link-failing"]);
+    await net.run(net.broker("a").slice.peerLease * 1_000);
+    expect(await sendAndListLogged(net)).toEqual(["link-failing"]);
+    expect((await ask(net, {}, "a")).summary).toContain("could not be traced");
+    expect(listCodes(await ask(net, {}, "b"))).toEqual(["link-failing", "broker-unreachable"]);
+  });
+
+  it.each([queue, "topic://prices"])("tests a selector on %s", async (destination) => {
+    const net = await simulate(networkOf(pair));
+    await consume(net, "b", destination, { selector: "amount > 5" });
+    expect(listCodes(await ask(net, { destination }), false)).toEqual(["selector"]);
+    expect(listCodes(await ask(net, { destination, properties: { amount: "9" } }))).toEqual([
+      "selector",
+    ]);
+    expect((await ask(net, { destination, properties: { amount: 9 } })).flows).toBe(true);
+    if (destination === queue) expect(await sendAndListLogged(net)).toEqual(["selector"]);
+  });
+
+  it("explains a backlog that may not return", async () => {
+    const net = await simulate(networkOf(pair, {}, { connectors: { "a b": staticInclude } }));
+    await sendAndListLogged(net);
+    await consume(net, "a", queue);
+    expect(net.depth("b", queue)).toBe(1);
+    expect(listCodes(await ask(net, { from: "b" }), false)).toEqual(["replay-off"]);
+    expect(listCodes(await ask(net, { from: "b", visited: ["a"] }))).toEqual(["replay-off"]);
+  });
+
+  it.each(["queue://order.new", "queue://Orders-New", "queue://ordres.new", "topic://orders.new"])(
+    "suggests %s and an undeclared poller when there is no consumer",
+    async (consumed) => {
+      const net = await simulate(
+        networkOf(pair, {}, { brokers: { b: { queues: ["orders.old"] } } }),
+      );
+      await consume(net, "b", consumed);
+      expect((await ask(net)).routes[0]?.causes).toMatchObject([
+        { code: "no-consumer", blocking: true },
+        { code: "similar-name", broker: "b", message: expect.stringContaining(consumed) },
+        { code: "undeclared-poller" },
+      ]);
+    },
+  );
+
+  it("reports a wildcard consumer that is wider than the include list", async () => {
+    const net = await simulate(networkOf(pair, { dynamicallyIncludedDestinations: [queue] }));
+    await consume(net, "b", "queue://>");
+    expect(listCodes(await ask(net))).toEqual(["demand-ignored"]);
+  });
+
+  it("notes a nearer consumer that is preferred", async () => {
+    const net = await simulate(networkOf(pair, { decreaseNetworkConsumerPriority: true }));
+    for (const broker of ["a", "b"]) await consume(net, broker, queue);
+    expect(listCodes(await ask(net), false)).toEqual(["outranked"]);
+  });
+});
+
+describe("why on a file", () => {
+  it("notes a replay delay and a rate limit", () => {
+    const policy = {
+      destination: queue,
+      replayWhenNoConsumers: true,
+      replayDelay: 9,
+      rateLimit: 2,
+    };
+    const input = networkOf(pair, {}, { brokers: { a: { destinationPolicies: [policy] } } });
+    const explanation = askFile(input, { visited: ["b"] });
+    expect(explanation.flows).toBe(true);
+    expect(listCodes(explanation, false)).toEqual([
+      "replay-delay",
+      "rate-limit",
+      "undeclared-poller",
+    ]);
+  });
+
+  it("names the direct links of a ten-broker mesh in which every path is blocked", () => {
+    const explanation = askFile(networkOf(mesh(10), { excludedDestinations: [queue] }));
+    expect(listCodes(explanation)).toEqual(Array(9).fill("excluded"));
+  });
+
+  it("reports a FIFO queue that is not declared", () => {
+    expect(listCodes(askFile(networkOf(pair), { destination: "x.fifo" }))).toContain(
+      "not-creatable",
+    );
+  });
+
+  it.each([
+    [{ to: "z" }, "no broker z: use one of a, b"],
+    [{ destination: "orders.>" }, "names several destinations"],
+    [{ destination: "a,b" }, "names several destinations"],
+  ])("rejects %o", (request, error) => {
+    expect(() => askFile(networkOf(pair), request)).toThrow(error);
+  });
+});
