@@ -1,0 +1,80 @@
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+
+const root = join(import.meta.dirname, "../..");
+
+/** Returns the string literals in those parts of the files that match. There must be some. */
+function findNames(files: string, part: RegExp): string[] {
+  const source = globSync(files, { cwd: root })
+    .map((file) => readFileSync(join(root, file), "utf8"))
+    .join("\n")
+    .replace(/\/\*\*.*?\*\//gs, "");
+  const names = [...source.matchAll(part)].flatMap(([, text = ""]) =>
+    [...text.matchAll(/"([\w-]+)"/g)].map(([, name = ""]) => name),
+  );
+  expect(names, `${part} in ${files}`).not.toEqual([]);
+  return names;
+}
+
+/** Lists the names that have their own table row under a heading. */
+function listEntries(heading: string, page = "operations.md"): string[] {
+  const sections = readFileSync(join(root, "docs", page), "utf8").split(/^## /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  return [...section.matchAll(/^\| `([^`]+)` \| \S/gm)].map(([, name = ""]) => name).sort();
+}
+
+function merge(...lists: readonly string[][]): string[] {
+  return [...new Set(lists.flat())].sort();
+}
+
+const outcomeFiles =
+  "core/{broker/dispatch/intake/steps,jms-bridge/outcome,jms-bridge/runner/*}.ts";
+
+it("has one entry per log reason", () => {
+  expect(listEntries("Reasons")).toEqual(
+    merge(
+      findNames("core/routing/plan.ts", /type \w*Reason =([^;]+);/g),
+      findNames(outcomeFiles, /readonly reason\??:([\s\w"|-]+);/g),
+    ),
+  );
+});
+
+it("has one entry per metric", () => {
+  expect(listEntries("Metrics")).toEqual(
+    merge(
+      findNames(outcomeFiles, /readonly verdict:([\s\w"|-]+);/g).filter(
+        (name) => name !== "passed-on",
+      ),
+      findNames("functions/**/*.ts", /(?:\bcount|names\.push)\(\s*("[^"]+")/g),
+      findNames("functions/telemetry/*.ts", /^ {2}\["[^"]+", ("[^"]+")\],$/gm),
+    ),
+  );
+});
+
+it("has one entry per alarm", () => {
+  const notifications = "infra/settings/notifications.ts";
+  expect(listEntries("Alarms")).toEqual(
+    merge(
+      findNames("infra/**/*.ts", /new Alarm\(\s*\w+,\s*("\w+")/g),
+      findNames(notifications, /metric\(("\w+")\)/g),
+      findNames(notifications, /metricName of (\[.+\])/g),
+    ),
+  );
+});
+
+it("has an entry for every other log line", () => {
+  const lines = merge(
+    findNames("functions/**/*.ts", /\blog\([^,;]+,\s*("[^"]+")/g),
+    findNames("core/jms-bridge/runner/ports.ts", /readonly event:([^;]+);/g),
+  );
+  // A bridge does not log its `state` events.
+  const known = [...listEntries("Logs"), ...listEntries("Metrics"), "state"];
+  expect(lines.filter((line) => !known.includes(line))).toEqual([]);
+});
+
+it("has one entry per cause of spanmq why", () => {
+  expect(listEntries("Causes", "why.md")).toEqual(
+    merge(findNames("core/explain/cause.ts", /type FlowCauseCode =([^;]+);/g)),
+  );
+});
