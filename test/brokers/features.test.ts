@@ -275,13 +275,13 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
 
   test("a deployed bridge leaves no copy behind in a queue that blocks its sends", async () => {
     const filler = await to("full.block").connect(aContext());
-    await filler.send(
-      [aTargetMessage({ body: { type: "text", text: "x".repeat(300_000) } })],
-      30_000,
-    );
+    // Artemis keeps messages above 100 KB on disk, where they do not fill the address.
+    const body = { type: "text", text: "x".repeat(70_000) } as const;
+    let storedCount = 0;
+    while ((await filler.send([aTargetMessage({ body })]))[0]?.status === "accepted") storedCount++;
     await filler.close();
     expect(await sendAsDeployed(to("full.block"))).toMatchObject({ cause: "throttled" });
-    await receiveTexts("full.block", 1);
+    await receiveTexts("full.block", storedCount);
     expect(await sendAsDeployed(to("full.block"), 60_000)).toEqual({ status: "accepted" });
     await receiveTexts("full.block", 1);
     await sendTexts("full.block", ["last"]);

@@ -92,7 +92,7 @@ beforeAll(async () => {
       },
     ],
   });
-}, 60_000);
+}, 180_000);
 afterAll(() => network?.stop());
 
 function queueUrl(name: string) {
