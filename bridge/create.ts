@@ -1,9 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { hash, randomUUID } from "node:crypto";
 import * as z from "zod";
-import { maxMeshTopics } from "../core/config/bridge-mesh.ts";
+import { markCoveredTopics, maxMeshTopics } from "../core/config/bridge-mesh.ts";
 import { readKey } from "../core/config/validation/raw-input.ts";
-import { toTrailMark } from "../core/jms-bridge/echo.ts";
 import type { BridgeEnds, BridgeEvent, BridgeHost } from "../core/jms-bridge/runner/ports.ts";
 import { BridgeConfigurationError } from "../core/jms-bridge/runner/provider.ts";
 import { BridgeRunner } from "../core/jms-bridge/runner/runner.ts";
@@ -122,7 +121,7 @@ function toCoveredMarks(coveredTopics: unknown = []): string[] {
     coveredTopics: z.array(z.string(rule), rule).max(maxMeshTopics, rule),
   });
   const addresses = parseOptions(schema, { coveredTopics }).coveredTopics;
-  return addresses.map((address) => toTrailMark(address, nodeHost.hash));
+  return markCoveredTopics(addresses, nodeHost.hash);
 }
 
 function changeSettings(runner: BridgeRunner, changes: Partial<BridgeSettings>): void {

@@ -3,6 +3,9 @@
 // therefore divide the other topics among themselves, by shortest route. Each adds the topics that
 // the others cover to the trail, so later bridges drop its copy as an echo. This needs no store.
 
+import { toTrailMark } from "../jms-bridge/echo.ts";
+import type { Hash } from "../message/message.ts";
+
 export interface MeshBridge {
   readonly name: string;
   readonly source: MeshEnd;
@@ -44,6 +47,11 @@ export function planMeshes(bridges: readonly MeshBridge[]): MeshPlan {
     else for (const bridge of mesh) plan.coveredTopics.set(bridge.name, listCovered(bridge, mesh));
   }
   return plan;
+}
+
+/** Converts addresses to the short form that a trail holds. */
+export function markCoveredTopics(addresses: readonly string[], hash: Hash): string[] {
+  return addresses.map((address) => toTrailMark(address, hash));
 }
 
 export function describeUnresolvedMesh({ bridges, why }: UnresolvedMesh): string {

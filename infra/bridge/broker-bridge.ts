@@ -1,5 +1,6 @@
 import { Topic } from "aws-cdk-lib/aws-sns";
 import { Construct } from "constructs";
+import { markCoveredTopics } from "../../core/config/bridge-mesh.ts";
 import {
   type BridgeEnd,
   getBridgeInputQueue,
@@ -11,7 +12,6 @@ import { getBridgeRoleName } from "../../core/config/validation/bridges.ts";
 import { parallelsLink } from "../../core/config/warnings/bridge-loops.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
-import { toTrailMark } from "../../core/jms-bridge/echo.ts";
 import type { BrokerResources } from "../broker/resources.ts";
 import { sha256, type Topology } from "../config/topology.ts";
 import type { Permission } from "../constructs/function.ts";
@@ -54,7 +54,7 @@ export class BrokerBridge extends Construct {
       detached: bridge.removed === true && getBridgeInputQueue(bridge) === undefined,
       fifoSource: isFifoEnd(bridge.source),
       ends: { network: config.network, source: bridge.source.broker, target: bridge.target.broker },
-      coveredMarks: bridge.coveredTopics?.map((id) => toTrailMark(id, sha256)),
+      coveredMarks: bridge.coveredTopics && markCoveredTopics(bridge.coveredTopics, sha256),
       targetRole,
       source,
       target,
