@@ -1,0 +1,128 @@
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { type Connection, connect } from "../../client/index.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { createDirectory, startCli } from "../cli/run-cli.ts";
+import { longWait } from "../support/eventually.ts";
+import { confirmAction, getCard, openPage, saveScreenshot } from "./browser.ts";
+
+const configuration: NetworkInput = {
+  network: "shop",
+  brokers: {
+    us: { region: "us-east-1", queues: ["orders", "shipments"] },
+    eu: {
+      region: "eu-west-1",
+      queues: ["orders", "payments", "refunds", "ActiveMQ.DLQ"],
+      destinationPolicies: [
+        { destination: "queue://payments", redeliveryPolicy: { maximumRedeliveries: 0 } },
+        { destination: "queue://refunds", visibilityTimeoutSeconds: 2 },
+      ],
+    },
+    ap: { region: "ap-southeast-2", queues: ["shipments"] },
+  },
+  links: ["us -> eu", "eu <-> ap"],
+  jmsBridges: [
+    {
+      name: "invoices",
+      source: { broker: "us", destination: "queue://invoices" },
+      target: { broker: "ap", destination: "queue://ledger" },
+      qualityOfServiceMode: "DUPLICATES_OK",
+    },
+  ],
+};
+const markup = '<img src="/x" onerror="document.title=1"><script>document.title=1</script>';
+const cwd = createDirectory({ "network.jsonc": configuration });
+const connections: Connection[] = [];
+let local: { consoleUrl: string; environment: Record<string, string> };
+
+beforeAll(async () => {
+  const cli = startCli(["local", "--port", "0", "--json"], { cwd });
+  local = JSON.parse(await cli.waitFor("stdout", "\n"));
+});
+afterAll(() => Promise.all(connections.map((connection) => connection.close())));
+
+test("explains that a TTL of 1 stops a message in a chain, and shows its markup as text", async () => {
+  await (await open("ap", "ap-southeast-2")).consume("shipments", () => {});
+  const page = await openPage(local.consoleUrl);
+  await page.locator(".node", { hasText: "us-east-1" }).click();
+  await page.getByText("queue://shipments").click();
+  await page.getByLabel("Body").fill(`${markup}\u202e`);
+  await getCard(page, "Send")
+    .getByLabel("properties")
+    .fill(JSON.stringify({ note: markup }));
+  await page.getByRole("button", { name: "Send" }).click();
+  await page.getByText(/^Sent /).waitFor();
+
+  await page.locator("nav").getByText("Network").click();
+  await page.getByRole("link", { name: "Why?" }).click();
+  await page.getByRole("button", { name: "Browse" }).click();
+  await page.locator("summary").click();
+  expect(await page.locator("pre").textContent()).toBe(`${markup}\\u202e`);
+  expect(await page.locator(".fields").last().textContent()).toContain(markup);
+  expect(await page.locator("main img, main script").count()).toBe(0);
+  await page.getByRole("button", { name: "Explain a waiting message" }).click();
+  await page.locator(".cause").first().waitFor();
+  await saveScreenshot(page, "destination");
+  expect(await getCard(page, "why?").locator(".cause").first().textContent()).toMatch(/Fix:.*TTL/s);
+});
+
+test("shows a stopped link as a problem, and starts it", async () => {
+  const received: string[] = [];
+  await (await open("eu", "eu-west-1")).consume("orders", ({ text }) => received.push(text));
+  const page = await openPage(local.consoleUrl);
+  expect(await confirmAction(page, "Stop link us:us-eu")).toContain("is stopped");
+  await (await open("us", "us-east-1")).send("orders", "held");
+  await getCard(page, "Problems").getByText("queue://orders holds 1 message").waitFor();
+  expect(await getCard(page, "Problems").textContent()).toContain("Link us:us-eu was stopped");
+  expect(await page.locator(".edge-label.error").textContent()).toContain("stopped");
+  await saveScreenshot(page, "console");
+  expect(await confirmAction(page, "Start link us:us-eu")).toContain("is started");
+  await expect.poll(() => received, longWait).toEqual(["held"]);
+});
+
+test("shows the errors of failing handlers, and redrives after the fix", async () => {
+  const eu = await open("eu", "eu-west-1");
+  const refund = vi.fn().mockRejectedValue(new Error("no such order"));
+  const pay = vi.fn().mockRejectedValueOnce(new Error(markup));
+  await Promise.all([eu.consume("refunds", refund), eu.consume("payments", pay)]);
+  await Promise.all([eu.send("refunds", "refund 1"), eu.send("payments", "payment 1")]);
+  const page = await openPage(local.consoleUrl);
+  await page.getByRole("row", { name: "Dead-letter queue" }).getByText("Inspect").click();
+  expect(await page.locator(".message").textContent()).toContain(markup);
+  await saveScreenshot(page, "dead-letters");
+  expect(await confirmAction(page, "Redrive this message")).toBe("Redrove 1 dead letter.");
+  await expect.poll(() => pay.mock.calls.length, longWait).toBe(2);
+
+  await expect.poll(() => refund.mock.calls.length, longWait).toBeGreaterThan(1);
+  // A new consumer sends the heartbeat early.
+  await eu.consume("refunds", refund);
+  await page.locator("nav").getByText("Network").click();
+  await page.getByRole("row", { name: "no such order" }).getByText("Inspect").first().click();
+  expect(await page.locator(".details").first().textContent()).toMatch(
+    /no such order.*redeliveryPolicy/,
+  );
+  await saveScreenshot(page, "consumers");
+});
+
+test("operates a bridge from spanmq console, and reports when that command has ended", async () => {
+  const cli = startCli(["console"], { cwd, env: local.environment });
+  const page = await openPage((await cli.waitFor("stdout", "\n")).trim());
+  const states = { Pause: "paused", Resume: "running", Stop: "stopped", Start: "running" };
+  for (const [verb, state] of Object.entries(states))
+    expect(await confirmAction(page, `${verb} bridge`)).toBe(`Bridge invoices is ${state}.`);
+  cli.child.kill("SIGINT");
+  expect((await cli.result).code).toBe(0);
+  await page.getByRole("button", { name: "Refresh" }).click();
+  await page.getByText("The console does not respond").waitFor();
+});
+
+async function open(broker: string, region: string): Promise<Connection> {
+  const connection = await connect({
+    network: "shop",
+    broker,
+    region,
+    env: local.environment,
+    onProblem: () => {},
+  });
+  connections.push(connection);
+  return connection;
+}

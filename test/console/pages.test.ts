@@ -1,0 +1,153 @@
+import { expect, test, vi } from "vitest";
+import type { Admin } from "../../admin/api.ts";
+import { createAdmin } from "../../admin/connect.ts";
+import { destinationRows, linkRows } from "../../core/broker/state/rows.ts";
+import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
+import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
+import { longWait } from "../support/eventually.ts";
+import { confirmAction, getCard, openPage, saveScreenshot } from "./browser.ts";
+import { serve } from "./serve.ts";
+
+const input = {
+  network: "n",
+  brokers: { us: { region, queues: ["orders"] }, eu: { region } },
+  links: ["us <-> eu"],
+};
+const network = toNetwork(["us", "eu"].map((name) => createFakeBroker(input, name, () => ({}))));
+const admin = createAdmin(network);
+
+test("shows a mesh of 10 brokers with 2,000 queues each, and measures few of them", async () => {
+  const measured = new Set<string>();
+  const page = await openPage(await serve(await createMesh(measured)));
+  await page.getByText("89 of 90").waitFor();
+  expect(await page.locator(".node").count()).toBe(10);
+  expect(await page.locator(".edge-label text").allTextContents()).toEqual(["b2 → b6 interrupted"]);
+  expect(measured.size).toBe(200);
+  await saveScreenshot(page, "mesh");
+
+  measured.clear();
+  await page.locator("nav").getByText("Destinations").click();
+  await page.getByText("1–25 of 20,000").waitFor();
+  await page.getByRole("button", { name: "Next" }).click();
+  await page.getByText("26–50 of 20,000").waitFor();
+  await page.getByLabel("Search").fill("q1999");
+  await expect.poll(() => page.locator("tbody tr").count(), longWait).toBe(10);
+  expect(measured.size).toBe(60);
+  await saveScreenshot(page, "destinations");
+  await page.getByText("queue://q1999").first().click();
+  await page.locator(".chart").waitFor();
+  await page.goBack();
+  expect(await page.getByLabel("Search").inputValue()).toBe("q1999");
+});
+
+test("draws an unreachable broker, and bridges that loop or leave the network", async () => {
+  const open: typeof network.open = (name) =>
+    name === "eu" ? Promise.reject(new Error("timed out")) : network.open(name);
+  const source = { broker: "us", address: "queue://orders" };
+  const bridges = [
+    { name: "audit", broker: "us", source, target: { broker: "us", address: "queue://audit" } },
+    {
+      name: "legacy",
+      broker: "us",
+      source,
+      target: { address: "arn:aws:sqs:us-east-1:000000000000:legacy" },
+    },
+  ];
+  const status = { ...(await createAdmin({ ...network, open }).status()), bridges };
+  const page = await openPage(await serve({ ...admin, status: async () => status }));
+  await getCard(page, "Problems").getByText("timed out").waitFor();
+  expect(await page.locator(".node.error").textContent()).toMatch(/eu.*unreachable/);
+  expect(await page.locator(".edge.bridge").count()).toBe(2);
+  await page.emulateMedia({ colorScheme: "dark" });
+  await saveScreenshot(page, "unreachable");
+});
+
+test("asks for the token, and offers no changes when read-only", async () => {
+  const url = await serve(admin, { readOnly: true });
+  const page = await openPage(new URL(url).origin);
+  await page.getByText("The token is missing").waitFor();
+  await page.evaluate(`location.hash = "${new URL(url).hash}"`);
+  await getCard(page, "Links").waitFor();
+  expect(page.url()).not.toContain("token");
+  expect(await page.getByRole("button").allTextContents()).toEqual(["Refresh"]);
+  await page.goto(new URL("#/destinations?name=queue://orders", url).href);
+  await page.getByRole("button", { name: "Browse" }).waitFor();
+  expect(await page.getByRole("button", { name: /Send|Purge/ }).count()).toBe(0);
+});
+
+test("keeps input across refreshes, browses only on request, and confirms a purge", async () => {
+  const browse = vi.fn(async () => []);
+  const purge = vi.fn(() => Promise.reject(new Error("access denied")));
+  const url = await serve({ ...admin, browse, purge }, { refreshSeconds: 1 });
+  const page = await openPage(url);
+  await page.locator("nav").getByText("Destinations").click();
+  await page.getByText("queue://orders").click();
+  await page.getByLabel("Body").fill("draft");
+  await page.getByRole("button", { name: "Browse" }).click();
+  await page.getByRole("button", { name: "Purge" }).click();
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await page.locator(".chart circle").nth(2).waitFor();
+  expect(await page.getByLabel("Body").inputValue()).toBe("draft");
+  expect(await confirmAction(page, "Purge")).toBe("access denied");
+  expect(browse).toHaveBeenCalledOnce();
+  expect(purge).toHaveBeenCalledExactlyOnceWith({ broker: "us", destination: "queue://orders" });
+});
+
+test("publishes to a new topic, and browses a durable subscription", async () => {
+  const topic = { broker: "us", destination: "topic://news" };
+  const durable = {
+    ...topic,
+    clientID: "app",
+    subscriptionName: "all",
+    state: "offline",
+    url: "http://127.0.0.1:0/all",
+  } as const;
+  const listDurables = async () => ({ items: [durable], unreachable: [] });
+  const browse = vi.fn(async () => []);
+  const send = vi.fn(async () => ({ id: "m1" }));
+  const page = await openPage(await serve({ ...admin, listDurables, browse, send }));
+  await page.locator("nav").getByText("Destinations").click();
+  await page.getByLabel("Search").fill(topic.destination);
+  await page.getByRole("link", { name: topic.destination }).click();
+  for (const name of ["Open", "Browse", "Send"]) await page.getByRole("button", { name }).click();
+  await page.getByText("Sent m1").waitFor();
+  await page.getByText("No waiting messages").waitFor();
+  expect(send.mock.calls).toMatchObject([[topic]]);
+  expect(browse.mock.calls).toMatchObject([[{ ...topic, subscription: "app:all" }]]);
+});
+
+/** Runs the real admin API on in-memory state tables, and collects the queues that it measures. */
+async function createMesh(measured: Set<string>): Promise<Admin> {
+  const names = Array.from({ length: 10 }, (_, index) => `b${index}`);
+  const mesh = {
+    network: "n",
+    brokers: Object.fromEntries(names.map((name) => [name, { region }])),
+    links: names.flatMap((from) =>
+      names.filter((to) => to !== from).map((to) => `${from} -> ${to}`),
+    ),
+  };
+  function respond({ QueueUrl }: { QueueUrl: string }): object {
+    if (QueueUrl.includes("-q-")) measured.add(QueueUrl);
+    return {};
+  }
+  const brokers = names.map((name) => createFakeBroker(mesh, name, respond));
+  for (const { stateStore, config } of brokers) {
+    for (let index = 0; index < 2_000; index += 1) {
+      const destination = { kind: "queue", name: `q${index}` } as const;
+      await destinationRows(stateStore).write(
+        `queue://q${index}`,
+        { destination, owner: "auto", madeAt: 1 },
+        undefined,
+      );
+    }
+    for (const { link } of listOutgoingConnectors(config)) {
+      const state = link === "b2:b2-b6" ? "interrupted" : "started";
+      await linkRows(stateStore).write(
+        link,
+        { link, state, probedAt: 1, answeredAt: Date.now(), lag: 80 },
+        undefined,
+      );
+    }
+  }
+  return createAdmin(toNetwork(brokers));
+}
