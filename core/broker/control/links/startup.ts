@@ -1,11 +1,14 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { listStaticDestinations } from "../../../config/connector-filter.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
-import { toDestinationKey } from "../../../destination/destination.ts";
+import { type Destination, toDestinationKey } from "../../../destination/destination.ts";
+import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { LinkStart } from "../../../link/link.ts";
 import { withReportedState } from "../../../link/reported-state.ts";
-import { linkRows, subscriptionRows } from "../../state/rows.ts";
+import type { StateStore } from "../../../ports/state.ts";
+import { isFeedOnly } from "../../../routing/view.ts";
+import { linkRows, subscriptionRows, viewRows } from "../../state/rows.ts";
 import { resetPeerSync } from "../demand/store.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
 import { listDestinationsRoutedOver } from "../shared/views.ts";
@@ -54,12 +57,27 @@ async function readEffectiveTime(
   if (routed.length === 0) return now;
   let effectiveAt = Math.max(now, clock()) + viewPropagationMs;
   for (const topic of routed.filter(({ kind }) => kind === "topic")) {
-    const rows = subscriptionRows(stateStore, toDestinationKey(topic));
-    const subscription = (await rows.read(getSubscriptionId({ to: "link", link })))?.value;
+    const id = await findSubscriptionId(stateStore, topic, link);
+    const subscription = (await subscriptionRows(stateStore, toDestinationKey(topic)).read(id))
+      ?.value;
     if (subscription?.state !== "subscribed") return undefined;
     effectiveAt = Math.max(effectiveAt, subscription.effectiveAt);
   }
   return effectiveAt;
+}
+
+/** FIFO, rate-limited and virtual topics reach a link through the broker's feed queue. */
+async function findSubscriptionId(
+  stateStore: StateStore,
+  topic: Destination,
+  link: LinkId,
+): Promise<string> {
+  if (isFifo(topic)) return getSubscriptionId({ to: "feed" });
+  const view = (await viewRows(stateStore).read(toDestinationKey(topic)))?.value;
+  const hasSnsRoute = view?.candidates.some(
+    (route) => route.to === "link" && route.link === link && !isFeedOnly(route),
+  );
+  return getSubscriptionId(hasSnsRoute ? { to: "link", link } : { to: "feed" });
 }
 
 async function recordProgress(

@@ -56,6 +56,33 @@ describe("a link's state", () => {
     },
   );
 
+  test.for([
+    { kind: "FIFO", topic: "t.fifo", settings: {} },
+    {
+      kind: "rate-limited",
+      topic: "t",
+      settings: { destinationPolicies: [{ destination: "topic://t", rateLimit: 5 }] },
+    },
+    {
+      kind: "composite",
+      topic: "t",
+      settings: {
+        virtualDestinations: [{ compositeTopic: "t", forwardTo: ["q"], forwardOnly: false }],
+      },
+    },
+  ])("is started when a $kind topic crosses through the feed", async ({ topic, settings }) => {
+    const config = line({ autoStart: false });
+    Object.assign(config.brokers.a ?? {}, { topics: [topic] }, settings);
+    Object.assign(config.brokers.b ?? {}, { topics: [topic] });
+    const net = await simulate(config, slowSns);
+    const subscriber = await consume(net, "b", `topic://${topic}`);
+    await net.command("a", "out", "start");
+    await runUntil(net, async () => (await readState(net)) === "started");
+    net.publish("a", `topic://${topic}`, ["first"]);
+    await net.run();
+    expect(subscriber.bodies()).toEqual(["first"]);
+  });
+
   test("stays starting while its subscription fails", async () => {
     const net = await simulate(line({ autoStart: false }));
     await consume(net, "b", "topic://t");
