@@ -39,6 +39,7 @@ const projects: Readonly<Record<string, Project>> = {
       "existing",
       "{hostile,scenes}/*",
       "lifecycle",
+      "permissions",
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
   },
@@ -55,6 +56,9 @@ const projects: Readonly<Record<string, Project>> = {
   faults: { timeoutMs: 120_000, isolate: false, slow: ["*"] },
   e2e: { timeoutMs: 300_000, slow: ["*"] },
 };
+
+/** In these projects, a local network's SDK calls are checked against its IAM policies. */
+const projectsWithIamCheck = ["client", "local", "cli", "examples"];
 
 /** Needs Java and Maven, so only `--mode brokers` runs it. */
 const brokers: TestProjectConfiguration = {
@@ -90,6 +94,7 @@ function configure(name: string, project: Project, mode: string): TestProjectCon
       name,
       include: mode === "slow" ? slowFiles : [`test/${name}/**/*.test.ts`],
       exclude: mode === "fast" ? slowFiles : [],
+      setupFiles: projectsWithIamCheck.includes(name) ? ["test/support/iam/setup.ts"] : [],
       maxConcurrency: project.maxConcurrency ?? 5,
       isolate: project.isolate ?? true,
       testTimeout: project.timeoutMs,

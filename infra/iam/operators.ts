@@ -137,7 +137,8 @@ const moveTaskActions = [
 function listQueueArns(topology: Topology): string[] {
   const { local } = topology;
   const external = [...listExisting(local.location, "queue"), ...listBridgeSources(topology)];
-  return [getAllQueuesArnPattern(local), ...external.map(({ arn }) => arn)];
+  const { operatorQueues = [] } = topology.config.deployment ?? {};
+  return [getAllQueuesArnPattern(local), ...external.map(({ arn }) => arn), ...operatorQueues];
 }
 
 function listTopicArns({ local }: Topology): string[] {

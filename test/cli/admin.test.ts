@@ -21,7 +21,7 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
   network: "net",
-  deployment: { operatorsRoleArn },
+  deployment: { operatorsRoleArn, operatorQueues: ["arn:aws:sqs:us-east-1:000000000000:failed*"] },
   brokers: {
     us: { region: regions.us, queues: ["orders", "idle", "rescued", "plain"], topics: ["news"] },
     eu: {

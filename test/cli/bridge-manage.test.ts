@@ -91,7 +91,10 @@ test("explains an unknown bridge", async () => {
     stderr: expect.stringContaining("found large, mirror, move, ordered, plain,"),
   });
   await expect(admin.getBridge("bakc")).rejects.toMatchObject({ code: "BRIDGE_NOT_FOUND" });
-  const missing = await connectBridgeFunction({ ...getOptions("us"), functionName: "missing" });
+  const missing = await connectBridgeFunction({
+    ...getOptions("us"),
+    functionName: "spanmq-net-us-bridge-missing",
+  });
   await expect(missing.status()).rejects.toMatchObject({ code: "BRIDGE_NOT_FOUND" });
 });
 

@@ -1,6 +1,13 @@
-import { SendMessageCommand } from "@aws-sdk/client-sqs";
+import { DeleteTopicCommand } from "@aws-sdk/client-sns";
+import {
+  DeleteQueueCommand,
+  GetQueueAttributesCommand,
+  SendMessageCommand,
+} from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
+import { openNetwork } from "../../admin/shared/network.ts";
+import { createDestinationGuard } from "../../aws/destinations/guard.ts";
 import { createSqsClients } from "../../aws/shared/clients.ts";
 import { readAwsSetup } from "../../aws/shared/setup.ts";
 import { type Connection, connect } from "../../client/index.ts";
@@ -136,6 +143,7 @@ test("the read-only role sees a bridge's status, but cannot change it or read me
     admin.listConsumers(),
     admin.listDurables(),
     admin.listLinks(),
+    admin.why({ destination: "orders.new", from: "us", to: "us" }),
     admin.listDemand({ destination: "orders.new" }),
   ]);
   const bridge = await admin.getBridge("move");
@@ -164,6 +172,54 @@ test("only the operator role may redrive to a feed", async () => {
     await admin.redrive({ broker: "us", queue: "system", to });
   }
   expect(takeDenials()).toEqual([`${colleague.caller.role} may not sqs:SendMessage on ${to}`]);
+});
+
+test("a virtual topic needs grants only on the topic and the consumer's queue", async () => {
+  const consumer = await open("us", grantConsumeByName, "Consumer.A.>");
+  const producer = await open("us", grantSendByName, "topic://VirtualTopic.news");
+  const received: string[] = [];
+  await consumer.consume("Consumer.A.VirtualTopic.news", ({ text }) => received.push(text));
+  await consumer.ready();
+  await producer.publish("VirtualTopic.news", "copied");
+  await eventually(() => received).toContain("copied");
+});
+
+test("the operator role may purge a queue and run the doctor", async () => {
+  const { env } = getOptions("us", getRole(operatorsRoleArn));
+  const brokers = [{ broker: "us", region: regions.us }];
+  const admin = await connectAdmin({ network: "net", brokers, env });
+  await admin.purge({ broker: "us", destination: "orders.fifo" });
+  await admin.doctor({ broker: "us" });
+  expect(listRecordedAccesses().map(describeAccess)).toContain(
+    `${operatorsRoleArn} lambda:GetAccountSettings *`,
+  );
+});
+
+// A real removal takes five minutes, so this test makes its calls with the control role.
+test("control may remove inactive destinations, but may not block a declared one", async () => {
+  const producer = await open("us", grantSendByName, "idle", "topic://idle");
+  await Promise.all([producer.send("idle", "x"), producer.publish("idle", "x")]);
+  const control = getRole(`arn:aws:iam::${accountId}:role/spanmq-net-us-control`);
+  const { addresses, sqs, sns } = await (await openNetwork(getOptions("us", control))).open("us");
+  const guard = createDestinationGuard({ addressResolver: async () => addresses, sqs, sns });
+  const queue = { kind: "queue", name: "idle" } as const;
+  const topic = { kind: "topic", name: "idle" } as const;
+  const { own } = addresses;
+  const QueueUrl = own.queueUrl(own.queue("idle"));
+  await eventually(
+    async () =>
+      (await sqs.send(new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ["All"] })))
+        .Attributes,
+  ).toMatchObject({ ApproximateNumberOfMessages: "1" });
+  expect([await guard.inspect(queue), await guard.inspect(topic)]).toEqual(["open", "open"]);
+  await guard.blockSends(queue);
+  await guard.allowSends(queue);
+  await sqs.send(new DeleteQueueCommand({ QueueUrl }));
+  await sns.send(new DeleteTopicCommand({ TopicArn: own.destinationArn(topic) }));
+  expect(takeDenials()).toEqual([]);
+
+  await guard.blockSends({ kind: "queue", name: "outbox" });
+  expect(takeDenials()).toEqual([expect.stringContaining("may not sqs:SetQueueAttributes")]);
 });
 
 function getOptions(broker: Broker, role: Principal) {

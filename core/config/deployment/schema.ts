@@ -20,6 +20,11 @@ const roleArnSchema = patternSchema(
   /^arn:aws[a-z-]*:iam::\d{12}:role\/([\w+=,.@/-]{1,510}\/)?[\w+=,.@-]{1,64}$/,
 );
 
+const queueArnSchema = patternSchema(
+  "must be the ARN of an SQS queue, which may end in *",
+  /^arn:aws[a-z-]*:sqs:[a-z0-9-]+:\d{12}:[\w-]{1,80}(\.fifo|\*)?$/,
+);
+
 /** The `deployment` object of a network or a broker. */
 export const deploymentSchema = z.strictObject(
   {
@@ -43,6 +48,11 @@ export const deploymentSchema = z.strictObject(
     readOnlyRoleArn: roleArnSchema
       .exactOptional()
       .describe("An existing role that may read status and listings, but no messages."),
+    operatorQueues: z
+      .array(queueArnSchema, "must be a list of SQS queue ARNs")
+      .max(20, "must have at most 20 entries; end an ARN with * to match several queues")
+      .exactOptional()
+      .describe("Further queues for operator and read-only roles, such as dead-letter queues."),
     attachRolePolicies: booleanSchema()
       .exactOptional()
       .describe("False creates the operator and read-only policies without attaching them."),

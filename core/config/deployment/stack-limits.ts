@@ -82,7 +82,8 @@ export function estimateResources(config: BrokerConfig): number {
   if (deployment.alarmAfterSeconds) count += config.queues.length + linkQueues + bridges;
   // A role's policy is split when it names many resources by ARN.
   const existing = config.queues.length + config.topics.length - queues.length - topics.length;
-  const policiesPerRole = 1 + Math.ceil((existing + bridges) / 4);
+  const arns = existing + bridges + (deployment.operatorQueues?.length ?? 0);
+  const policiesPerRole = 1 + Math.ceil(arns / 4);
   if (deployment.operatorsRoleArn) count += policiesPerRole;
   if (deployment.readOnlyRoleArn) count += policiesPerRole;
   if (deployment.alarmTopic) count += 11 + 2 * bridges;

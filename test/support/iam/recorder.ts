@@ -120,11 +120,19 @@ async function observeCall(
   if (principal) checkCall(principal, call);
   registry.applyCall(call);
   if (call.operation !== "ListEventSourceMappings") return;
-  const listing = await response.catch(() => undefined);
-  for (const { UUID, FunctionArn } of listing?.EventSourceMappings ?? [])
+  // A direct callback runs before the caller's next call is checked. The caller handles errors.
+  await response.then(
+    (listing) => recordMappings(call, listing),
+    () => {},
+  );
+}
+
+/** The emulator can omit `FunctionArn` when the request names the function. */
+function recordMappings(call: SdkCall, listing: ListEventSourceMappingsResponse): void {
+  for (const { UUID, FunctionArn } of listing.EventSourceMappings ?? [])
     registry.addMapping(
       getResourceArn({ ...call, operation: "GetEventSourceMapping", input: { UUID } }),
-      FunctionArn,
+      FunctionArn ?? getResourceArn({ ...call, operation: "GetFunction" }),
     );
 }
 

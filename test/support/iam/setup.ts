@@ -1,4 +1,4 @@
-import { afterAll, afterEach, expect, vi } from "vitest";
+import { afterAll, afterEach, vi } from "vitest";
 import type * as runningStack from "../../../local/running-stack.ts";
 import { takeDenials } from "./denials.ts";
 
@@ -14,5 +14,6 @@ afterEach(expectNoDenials);
 afterAll(expectNoDenials);
 
 function expectNoDenials(): void {
-  expect(takeDenials(), "calls that IAM would deny").toEqual([]);
+  const denials = takeDenials();
+  if (denials.length > 0) throw new Error(`IAM would deny these calls:\n${denials.join("\n")}`);
 }
