@@ -123,6 +123,11 @@ describe("the example deployed by the CDK, with each function in its own process
   const timeoutMs = 90_000;
   const receiveFrom = (broker: BrokerName, queue: string, count: number) =>
     receiveBodies(getSqs(broker), at(broker).queueUrl(at(broker).queue(queue)), count, timeoutMs);
+  const waitForIdleControl = (broker: BrokerName) => {
+    const countEvents = () =>
+      countMessages({ network: running(), at }, broker, at(broker).controlQueue);
+    return waitUntil(async () => (await countEvents()) === 0, timeoutMs);
+  };
   /** Sends Delete to the stack's custom resource and returns its error message, if any. */
   const requestDeletion = async (broker: BrokerName): Promise<unknown> => {
     const { lambda, dynamodb } = cloud.clientsFor(regions[broker]);
@@ -162,6 +167,9 @@ describe("the example deployed by the CDK, with each function in its own process
   test("passes every check of the demo", async () => {
     await cloud.bootstrap(Object.values(regions));
     assembly = await cloud.deploy(example);
+    // Cold starts and start-up events can use up the minute that a client waits for its broker.
+    await waitForIdleControl("us");
+    await waitForIdleControl("eu");
     const checks = await runScenarios(running(), () => {}, network);
     expect(checks.map(({ name, actual }) => [name, actual])).toEqual(
       checks.map(({ name, expected }) => [name, expected]),
@@ -264,9 +272,7 @@ describe("the example deployed by the CDK, with each function in its own process
     await sendToUs("queue://invoices.paid", ["again"]);
     expect(await receiveFrom("eu", "invoices.paid", 1)).toEqual(["again"]);
     // Until us has processed its start-up events, it sends probes that eu counts as messages.
-    const countEvents = () =>
-      countMessages({ network: running(), at }, "us", at("us").controlQueue);
-    await waitUntil(async () => (await countEvents()) === 0, timeoutMs);
+    await waitForIdleControl("us");
     await destroy("eu");
     await destroy("us");
     await expectNoResources();
