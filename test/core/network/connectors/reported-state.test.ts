@@ -78,7 +78,8 @@ describe("a link's state", () => {
     const subscriber = await consume(net, "b", `topic://${topic}`);
     await net.command("a", "out", "start");
     await runUntil(net, async () => (await readState(net)) === "started");
-    net.publish("a", `topic://${topic}`, ["first"]);
+    const publish = topic.endsWith(".fifo") ? net.publishInOrder : net.publish;
+    publish("a", `topic://${topic}`, ["first"]);
     await net.run();
     expect(subscriber.bodies()).toEqual(["first"]);
   });
