@@ -116,7 +116,7 @@ export async function describeResponse(call: Promise<object>): Promise<string> {
 }
 
 function createName(run: string): string {
-  return `spanmq-${run}-probe-${randomBytes(4).toString("hex")}`;
+  return `spanmq-${run}probe-${randomBytes(4).toString("hex")}`;
 }
 
 function toAllowPolicy(statement: object): string {

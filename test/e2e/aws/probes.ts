@@ -85,7 +85,7 @@ async function deleteTwice(sandbox: Sandbox): Promise<string> {
   const TopicArn = await createTopic(sandbox);
   const { sqs, sns } = await assumeNewRole(sandbox, {
     Action: ["sqs:DeleteQueue", "sns:DeleteTopic"],
-    Resource: ["sqs", "sns"].map((name) => `arn:aws:${name}:${regions.us}:${id}:spanmq-${run}-*`),
+    Resource: ["sqs", "sns"].map((name) => `arn:aws:${name}:${regions.us}:${id}:spanmq-${run}*`),
     Condition: { StringEquals: { [`aws:ResourceTag/${runTag}`]: run } },
   });
   async function deleteBoth(): Promise<string> {

@@ -64,7 +64,7 @@ export function getEmulatorVariables(url: string, folder: string): Variables {
   };
 }
 
-/** Returns the networks that one run deploys. Their prefixes mark everything that the run owns. */
-export function getNetworkNames(run: string): readonly [main: string, alone: string] {
-  return [run, `${run}alone`];
+/** Returns the network names that a run uses. Their prefixes mark everything that the run owns. */
+export function getNetworkNames(run: string): [main: string, alone: string, probes: string] {
+  return [run, `${run}alone`, `${run}probe`];
 }
