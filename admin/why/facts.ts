@@ -18,7 +18,7 @@ import type { LinkId } from "../../core/ids.ts";
 import { isStopped } from "../../core/link/link.ts";
 import { isLive, isSubscribed } from "../../core/presence/connection.ts";
 import { buildDeclaredPresence } from "../../core/presence/consumers.ts";
-import type { PresenceRecord } from "../../core/presence/presence.ts";
+import type { ConnectionRecord, PresenceRecord } from "../../core/presence/presence.ts";
 import { readConnections, readConsumers } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -31,10 +31,11 @@ export async function readFacts(
 ): Promise<BrokerFacts> {
   const { stateStore, record, config } = broker;
   const now = Date.now();
+  const connections = await readConnections(broker);
   const [snapshot, virtual, names, storedLinks] = await Promise.all([
     readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
     readVirtualState(stateStore, config, destination, now),
-    readNames(broker),
+    readNames(broker, connections),
     linkRows(stateStore).list(),
   ]);
   const isActive = destination.kind === "topic" ? isSubscribed : isLive;
@@ -57,7 +58,18 @@ export async function readFacts(
   }
   const view = snapshot.view?.value;
   const depth = view && (await readDepth(broker, destination));
-  return { config, consumers, links, names, view, depth };
+  const handlerErrors = connections.flatMap((each) => listHandlerErrors(each, destination));
+  return { config, consumers, links, names, view, depth, handlerErrors };
+}
+
+function listHandlerErrors(
+  { failures = [], consumers }: ConnectionRecord,
+  destination: Destination,
+): string[] {
+  return failures
+    .filter((failure) => failure.destination === toDestinationKey(destination))
+    .filter((failure) => consumers.some(({ id }) => id === failure.consumer))
+    .map(({ error }) => error);
 }
 
 /** Describes a broker as it would be just after its first deployment. */
@@ -85,10 +97,13 @@ function toConsumerFacts(
   }));
 }
 
-async function readNames(broker: AdminBroker): Promise<NonNullable<BrokerFacts["names"]>> {
+async function readNames(
+  broker: AdminBroker,
+  connections: readonly ConnectionRecord[],
+): Promise<NonNullable<BrokerFacts["names"]>> {
   const [destinations, consumers] = await Promise.all([
     readDestinations(broker),
-    readConnections(broker).then((connections) => readConsumers(broker, connections)),
+    readConsumers(broker, connections),
   ]);
   const consumed = new Set(consumers.map(({ destination }) => destination));
   return new Map(destinations.map(({ key }) => [key, consumed.has(key)]));

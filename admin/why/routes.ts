@@ -6,6 +6,7 @@ import {
   withoutRepeats,
 } from "../../core/explain/cause.ts";
 import {
+  explainFailingHandlers,
   explainNoConsumer,
   explainPoller,
   explainSimilarNames,
@@ -107,6 +108,7 @@ function explainReceivers(question: RouteQuestion, to: BrokerId, path: Path): Fl
     const acceptsAll = consumers.some(({ sharesQueue }) => sharesQueue);
     return [
       ...(acceptsAll ? [] : explainSelectors(question, consumers)),
+      ...explainFailingHandlers(question, to),
       ...explainSimilarNames(question, { onlyUnconsumed: true }),
     ];
   }

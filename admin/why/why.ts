@@ -92,11 +92,20 @@ function summarize(
     .filter(listTargets)
     .map((verdict) => `${verbs[verdict]} ${listTargets(verdict)}`);
   const sample = message.id ? ` like ${message.id}` : "";
-  const waiting = brokers.get(from)?.depth?.waiting;
   return (
     `Messages${sample} for ${toDestinationKey(message.destination)} at ${from} ` +
-    `${clauses.join(", but ")}.${waiting ? ` The queue at ${from} holds ${waiting}.` : ""}`
+    `${clauses.join(", but ")}.${describeBacklogs({ from, brokers })}`
   );
+}
+
+/** Includes other brokers, because the missing messages may not be where the operator asked. */
+function describeBacklogs({ from, brokers }: Pick<RouteQuestion, "from" | "brokers">): string {
+  const waiting = brokers.get(from)?.depth?.waiting;
+  let text = waiting ? ` The queue at ${from} holds ${waiting}.` : "";
+  for (const [id, { depth, consumers }] of brokers)
+    if (id !== from && depth?.waiting && consumers.length === 0)
+      text += ` The queue at ${id} holds ${depth.waiting} and has no consumer, so ask from ${id} too.`;
+  return text;
 }
 
 /** A broker that the operator cannot read may still be forwarding. */

@@ -14,6 +14,7 @@ export type FlowCauseCode =
   | "replay-delay"
   | "rate-limit"
   | "no-consumer"
+  | "handler-failing"
   | "undeclared-poller"
   | "similar-name"
   | "not-creatable"

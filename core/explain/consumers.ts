@@ -19,6 +19,24 @@ export function explainNoConsumer(question: FlowQuestion, to?: BrokerId): FlowCa
   return [missing, ...explainSimilarNames(question), ...explainPoller(question, to)];
 }
 
+/** A message that reaches a failing handler looks undelivered, although its route works. */
+export function explainFailingHandlers(
+  { message, brokers }: FlowQuestion,
+  to: BrokerId,
+): FlowCause[] {
+  const [error] = brokers.get(to)?.handlerErrors ?? [];
+  if (error === undefined) return [];
+  return [
+    createNote(
+      "handler-failing",
+      to,
+      `A handler at ${to} keeps failing (${error}).`,
+      "Fix the handler, or limit its retries with a redeliveryPolicy.",
+      ["consumers", toDestinationKey(message.destination), "--broker", to],
+    ),
+  ];
+}
+
 /** SQS does not reveal who polls a queue. Messages in flight are the only sign. */
 export function explainPoller(
   { message: { destination }, from, brokers }: FlowQuestion,

@@ -25,6 +25,8 @@ export interface BrokerFacts {
   readonly view?: DestinationView | undefined;
   /** The broker's other destinations, and whether each has a consumer there. */
   readonly names?: ReadonlyMap<DestinationKey, boolean>;
+  /** The errors of handlers that keep failing on the destination's messages. */
+  readonly handlerErrors?: readonly string[];
   readonly depth?: { readonly waiting: number; readonly inFlight: number } | undefined;
 }
 

@@ -2,7 +2,7 @@ import { distance } from "fastest-levenshtein";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { FlowCauseCode, FlowExplanation, WhyRequest } from "../../admin/types/why.ts";
 import { explainLiveFlow, explainPlannedFlow } from "../../admin/why/why.ts";
-import { readBrokerRecord } from "../../core/broker/state/rows.ts";
+import { connectionRows, readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";
 import { type SimulatedNetwork, simulate } from "../support/simulator/network.ts";
@@ -58,6 +58,34 @@ async function sendAndListLogged(net: SimulatedNetwork): Promise<string[]> {
   const steps = net.brokers().flatMap(({ outcomes }) => outcomes.flatMap((each) => each.steps));
   return steps.flatMap(({ causes = [] }) => causes.map(({ code }) => code));
 }
+
+describe("why, when the route works", () => {
+  it.each([queue, "queue://orders.>"])("notes a failing handler of %s", async (consumed) => {
+    const net = await simulate(networkOf(pair, {}, declared));
+    await consume(net, "b", consumed);
+    for (const { stateStore } of net.brokers()) {
+      const rows = connectionRows(stateStore);
+      for (const { id, value } of await rows.list()) {
+        const failure = { destination: queue, messageId: "m", deliveryCount: 2, error: "db down" };
+        const failures = value.consumers.map((spec) => ({ ...failure, consumer: spec.id }));
+        await rows.write(id, { ...value, failures }, await rows.read(id));
+      }
+    }
+    const message = expect.stringContaining("db down");
+    expect((await ask(net)).routes).toMatchObject([
+      { flows: true, causes: [{ code: "handler-failing", broker: "b", message }] },
+    ]);
+    const other = await ask(net, { destination: "orders.cancelled" });
+    expect(listCodes(other, false)).not.toContain("handler-failing");
+  });
+
+  it("mentions a backlog at another broker that has no consumer", async () => {
+    const net = await simulate(networkOf(pair, { excludedDestinations: [queue] }, declared));
+    await consume(net, "b", queue);
+    await sendAndListLogged(net);
+    expect((await ask(net, { from: "b" })).summary).toContain("The queue at a holds 1");
+  });
+});
 
 describe("why agrees with the brokers, live and on a file", () => {
   it.each<[string, NetworkInput, string, FlowCauseCode[]]>([
