@@ -8,6 +8,8 @@ export interface ConsoleSettings {
   readonly readOnly: boolean;
   /** Whether the network runs on the emulators. */
   readonly local: boolean;
+  /** The flags that point a suggested `spanmq` command at this network. */
+  readonly networkArgs?: readonly string[];
   /** @default 3 for a local network, otherwise 15 */
   readonly refreshSeconds?: number | undefined;
   /** How many queues per broker each refresh measures. @default 20 */
@@ -54,6 +56,7 @@ export function createOperations(admin: Admin, settings: ConsoleSettings) {
       brokers,
       readOnly,
       local,
+      networkArgs: settings.networkArgs ?? [],
       refreshSeconds,
     })),
     status: define("read", {}, async () => {

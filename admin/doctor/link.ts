@@ -58,10 +58,10 @@ function describeReply(connector: NetworkConnector, record: LinkRecord): DoctorF
   if (getHandshakeState(record) === "configuration differs")
     return report("error", `, but the ends differ. Deploy ${from} and ${to} from the same file`);
   if (stoppedBy)
-    return report(
-      stoppedBy === "command" ? "error" : "warning",
-      `, but the link is stopped. Run "spanmq link start ${link}"`,
-    );
+    return {
+      ...report(stoppedBy === "command" ? "error" : "warning", ", but the link is stopped"),
+      command: ["link", "start", link],
+    };
   if (state === "started") return report("ok", "");
   return report(state === "starting" ? "warning" : "error", `, but the link is ${state}`);
 }

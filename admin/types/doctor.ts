@@ -9,6 +9,8 @@ export interface DoctorFinding {
   /** `unknown` means that the check could not be made, for example without a permission. */
   readonly result: "ok" | "warning" | "error" | "unknown";
   readonly message: string;
+  /** The arguments of a `spanmq` command that applies the fix. */
+  readonly command?: readonly string[];
   /** For a link that answered: the test message's round trip, by the sending broker's clock. */
   readonly latencyMs?: number;
 }

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { RunningConsole } from "../../console/server.ts";
 import type { Network } from "../../core/config/network.ts";
-import { createIntegerParser } from "../arguments.ts";
+import { createIntegerParser, defaultPort } from "../arguments.ts";
 import { openAdmin } from "../connection.ts";
 import { print, printStatus, toJson } from "../output.ts";
 import { waitForShutdownSignal } from "../shutdown.ts";
@@ -12,6 +12,13 @@ interface ConsoleFlags extends AdminFlags {
   readonly readOnly?: boolean;
   readonly refresh?: number;
   readonly maxQueues?: number;
+}
+
+interface NetworkSelection {
+  readonly config?: string | undefined;
+  readonly network?: string | undefined;
+  readonly port?: number | undefined;
+  readonly local?: boolean | undefined;
 }
 
 const help = `
@@ -51,12 +58,14 @@ export function addConsoleCommand(program: Command): void {
 export async function startLocalConsole(
   config: Network,
   env: Readonly<Record<string, string>>,
+  selection: NetworkSelection,
 ): Promise<RunningConsole> {
   const { connectAdmin } = await import("../../admin/connect.ts");
   const { startConsole } = await import("../../console/server.ts");
   const brokers = config.brokers.map(({ id, region }) => ({ broker: id, region }));
   const admin = await connectAdmin({ network: config.network, brokers, env });
-  return startConsole(admin, { port: 0, readOnly: false, local: true });
+  const networkArgs = listNetworkArgs({ ...selection, local: true });
+  return startConsole(admin, { port: 0, readOnly: false, local: true, networkArgs });
 }
 
 async function runConsole(flags: ConsoleFlags): Promise<void> {
@@ -67,6 +76,7 @@ async function runConsole(flags: ConsoleFlags): Promise<void> {
     port,
     readOnly,
     local,
+    networkArgs: listNetworkArgs(flags),
     refreshSeconds: refresh,
     maxQueues,
   });
@@ -76,4 +86,14 @@ async function runConsole(flags: ConsoleFlags): Promise<void> {
   await shutdown;
   await stop();
   abandonPendingCalls();
+}
+
+function listNetworkArgs({ config, network, port, local }: NetworkSelection): string[] {
+  const args: string[] = [];
+  if (config !== undefined) args.push("--config", config);
+  if (network !== undefined) args.push("--network", network);
+  if (local) args.push("--local");
+  // Port 0 picks three unrelated ports, which no flag can name.
+  if (port && port !== defaultPort) args.push("--port", String(port));
+  return args;
 }

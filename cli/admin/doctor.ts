@@ -8,6 +8,7 @@ import {
   type AdminFlags,
   abandonPendingCalls,
   addAdminOptions,
+  formatCommand,
   getBrokerFilter,
 } from "./command.ts";
 import { type Columns, formatTable } from "./table.ts";
@@ -59,6 +60,8 @@ async function runDoctorCommand(flags: DoctorFlags, command: Command): Promise<v
   const passed = checks.filter(({ result }) => result === "ok").length;
   const summary = `Network ${network} passed ${passed} of ${pluralize(checks.length, "check")}.`;
   print(flags.json ? toJson(report) : formatTable(checks, columns));
+  for (const check of checks)
+    if (check.command && !flags.json) print(`Next: ${formatCommand(check.command, flags)}`);
   if (!healthy || (flags.strict && passed < checks.length)) {
     abandonPendingCalls();
     throw new CliError(summary);

@@ -83,7 +83,11 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
       );
     const shutdown = waitForShutdownSignal();
     const summary = summarizeNetwork(config, network, broker);
-    if (flags.console) webConsole = await startLocalConsole(config, summary.environment);
+    if (flags.console)
+      webConsole = await startLocalConsole(config, summary.environment, {
+        config: fileArgument,
+        port: flags.port,
+      });
     if (flags.writeEnv !== undefined) writeEnvironmentFile(flags.writeEnv, summary.environment);
     const report = pending.length > 0 ? { ...summary, pending } : summary;
     print(flags.json ? toJson({ ...report, consoleUrl: webConsole?.url }) : formatSummary(summary));

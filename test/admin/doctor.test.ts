@@ -32,7 +32,7 @@ test.each<[Partial<LinkRecord>, string, string]>([
   [{}, "error", "did not send"],
   [{ probedAt: 30, answeredAt: 20 }, "error", "No reply from b"],
   [{ answeredAt: 30, state: "configuration differs" }, "error", "ends differ"],
-  [{ answeredAt: 30, commanded: { run: "stop", counter: 1 } }, "error", "link start a:a-b"],
+  [{ answeredAt: 30, commanded: { run: "stop", counter: 1 } }, "error", "link is stopped"],
 ])("reports a link, last probed at 20, that changes by %j as %s", async (change, result, text) => {
   const broker = createFakeBroker(input, "a", async () => {
     await rows.write(link, { ...before, ...change }, await rows.read(link));

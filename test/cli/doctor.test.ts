@@ -65,6 +65,12 @@ test("fails for a broker that is in the file but not deployed, and checks the ot
   expect(code).toBe(1);
 });
 
+test("repeats the connection flags in the command that starts a stopped link", async () => {
+  await run("link", "stop", "us:us-eu", "--yes");
+  const { stdout } = await run("doctor", "--config", "network.jsonc");
+  expect(stdout).toContain("spanmq link start us:us-eu --config network.jsonc");
+});
+
 function run(...args: string[]) {
   return runCli(args, { cwd, env: network.environmentFor("us-east-1") as Record<string, string> });
 }

@@ -35,7 +35,7 @@ const connections: Connection[] = [];
 let local: { consoleUrl: string; environment: Record<string, string> };
 
 beforeAll(async () => {
-  const cli = startCli(["local", "--port", "0", "--json"], { cwd });
+  const cli = startCli(["local", "network.jsonc", "--port", "0", "--json"], { cwd });
   local = JSON.parse(await cli.waitFor("stdout", "\n"));
 });
 afterAll(() => Promise.all(connections.map((connection) => connection.close())));
@@ -75,6 +75,11 @@ test("shows a stopped link as a problem, and starts it", async () => {
   expect(await getCard(page, "Problems").textContent()).toContain("Link us:us-eu was stopped");
   expect(await page.locator(".edge-label.error").textContent()).toContain("stopped");
   await saveScreenshot(page, "console");
+  await page.getByRole("row", { name: "queue://orders holds" }).getByText("Why?").click();
+  expect(await page.getByText("spanmq link start").textContent()).toBe(
+    "spanmq link start us:us-eu --config network.jsonc --local",
+  );
+  await page.goBack();
   expect(await confirmAction(page, "Start link us:us-eu")).toContain("is started");
   await expect.poll(() => received, longWait).toEqual(["held"]);
 });

@@ -43,10 +43,9 @@ export function Notice({ tone = "neutral", children }: TonedProps): VNode {
 
 /** Shows a `spanmq` command, quoted for a shell. */
 export function Command({ args }: { args: readonly string[] }): VNode {
-  const words = args.map((word) =>
+  const words = [...args, ...useSettings().networkArgs].map((word) =>
     /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
   );
-  if (useSettings().local) words.push("--local");
   return <code>spanmq {words.join(" ")}</code>;
 }
 
