@@ -127,13 +127,15 @@ async function observeCall(
   );
 }
 
-/** The emulator can omit `FunctionArn` when the request names the function. */
+/** The emulator can omit `FunctionArn`. The request then supplies it, if it names a function. */
 function recordMappings(call: SdkCall, listing: ListEventSourceMappingsResponse): void {
-  for (const { UUID, FunctionArn } of listing.EventSourceMappings ?? [])
+  for (const { UUID, FunctionArn } of listing.EventSourceMappings ?? []) {
+    if (!FunctionArn && !call.input.FunctionName) continue;
     registry.addMapping(
       getResourceArn({ ...call, operation: "GetEventSourceMapping", input: { UUID } }),
       FunctionArn ?? getResourceArn({ ...call, operation: "GetFunction" }),
     );
+  }
 }
 
 async function readSession({ config }: SQSClient): Promise<Session> {
