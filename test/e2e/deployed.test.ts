@@ -19,6 +19,7 @@ import { type Cloud, openConfirmedCloud, startMiniStackCloud } from "../support/
 import { listDeployedResources } from "../support/e2e/deployed-resources.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { connectorsTo, createDeployedContext, scenes } from "../support/e2e/scenes.ts";
+import { shortenVisibility } from "../support/e2e/visibility.ts";
 
 // `npm run e2e:aws` sets these after confirmation. Without them, the suite starts an emulator.
 const { SPANMQ_E2E_RUN: run, SPANMQ_E2E_ACCOUNT: confirmedAccount } = process.env;
@@ -192,7 +193,12 @@ describe("the example deployed by the CDK, with each function in its own process
   });
 
   test("adds a connector and a destination in a second deployment", async () => {
+    const emulated: BrokerName[] = cloud.isEmulated ? ["us", "eu"] : [];
+    const restores = await Promise.all(
+      emulated.map((broker) => shortenVisibility(getSqs(broker), at(broker).prefix)),
+    );
     assembly = await cloud.deploy(extended);
+    for (const restore of restores) await restore();
     await sendToUs("queue://invoices.paid", createBodies("invoice", 10));
     expect((await receiveFrom("eu", "invoices.paid", 10)).toSorted()).toEqual(
       createBodies("invoice", 10).toSorted(),

@@ -4,10 +4,8 @@ import { InvokeCommand } from "@aws-sdk/client-lambda";
 import { ListSubscriptionsByTopicCommand, PublishCommand } from "@aws-sdk/client-sns";
 import {
   DeleteMessageCommand,
-  ListQueuesCommand,
   ReceiveMessageCommand,
   SendMessageCommand,
-  SetQueueAttributesCommand,
 } from "@aws-sdk/client-sqs";
 import { expect, test } from "vitest";
 import { sha256 } from "../../aws/crypto/keys.ts";
@@ -17,6 +15,7 @@ import { brokerId } from "../../core/ids.ts";
 import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { startTraffic } from "../support/e2e/traffic.ts";
+import { shortenVisibility } from "../support/e2e/visibility.ts";
 import { extractRelease, hasHistory, release } from "../support/release.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
@@ -59,8 +58,6 @@ test("upgrading one region at a time under traffic loses no message", async (con
   const upgrade = await deployRelease(cloud);
   const [us, eu] = [openBroker(cloud, "us"), openBroker(cloud, "eu")];
 
-  // Unlike Lambda, MiniStack kills running invocations when it updates a function. Their messages
-  // would stay invisible for six minutes.
   for (const broker of [us, eu]) await broker.shortenVisibility();
   // The link from us may have started before eu existed. A tick retries it.
   await us.tick();
@@ -137,12 +134,7 @@ function openBroker(cloud: Cloud, id: keyof typeof regions) {
       const command = new ListSubscriptionsByTopicCommand({ TopicArn: toArn(topic) });
       return (await sns.send(command)).Subscriptions ?? [];
     },
-    shortenVisibility: async () => {
-      const command = new ListQueuesCommand({ QueueNamePrefix: names.prefix });
-      const Attributes = { VisibilityTimeout: "10" };
-      for (const QueueUrl of (await sqs.send(command)).QueueUrls ?? [])
-        await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));
-    },
+    shortenVisibility: () => shortenVisibility(sqs, names.prefix),
     tick: () =>
       lambda.send(new InvokeCommand({ FunctionName: names.controlRole, Payload: '{"tick":true}' })),
     isProtected: async () => {

@@ -15,6 +15,7 @@ import { type MiniStack, startMiniStack } from "./ministack.ts";
 /** An AWS account, real or emulated, to which tests deploy networks with the CDK CLI. */
 export interface Cloud extends Pick<RunningNetwork, "environmentFor"> {
   readonly account: string;
+  readonly isEmulated: boolean;
   clientsFor(region: string): AccountClients;
   bootstrap(regions: readonly string[]): Promise<void>;
   /**
@@ -80,6 +81,7 @@ function createCloud(
   const assemblies = new Map<NetworkInput, string>();
   return {
     account,
+    isEmulated,
     clientsFor,
     environmentFor: (region) => ({ ...variables, AWS_REGION: region, AWS_DEFAULT_REGION: region }),
     bootstrap: async (regions) => {
