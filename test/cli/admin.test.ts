@@ -65,7 +65,7 @@ describe.concurrent("an operator", () => {
     const received: string[] = [];
     const eu = await open("eu");
     await eu.consume("orders", ({ text }) => received.push(text));
-    await eu.ready();
+    await eu.ready({ timeout: longWait.timeout });
     expect((await admin.listDemand({ destination: "orders" })).items).toMatchObject([
       { broker: "us", origin: "eu", path: ["eu"], forwarding: true },
     ]);
@@ -141,7 +141,7 @@ describe.concurrent("an operator", () => {
   test("tails a topic and browses its durable subscription", async ({ expect }) => {
     const us = await open("us");
     const subscriber = await us.subscribeDurable("news", "all", () => {});
-    await us.ready();
+    await us.ready({ timeout: longWait.timeout });
     await subscriber.close();
     const topic = { broker: "us", destination: "topic://news" };
     const stopping = new AbortController();

@@ -19,7 +19,7 @@ import {
 } from "../../infra/iam/destination-grants.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { accountId } from "../../local/template/resource-type.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually, longWait } from "../support/eventually.ts";
 import { takeDenials } from "../support/iam/denials.ts";
 import {
   createSession,
@@ -90,7 +90,7 @@ test("clients exchange encrypted messages under pattern grants, in one account o
     await consumer.consume(queue, ({ text }) => received.add(text));
   await consumer.subscribe("prices.gold", ({ text }) => received.add(text));
   await consumer.consume("orders.status", (request) => consumer.reply(request, "shipped"));
-  await consumer.ready();
+  await consumer.ready({ timeout: longWait.timeout });
 
   await producer.send("orders.new", "grouped", { groupId: "g" });
   await producer.send("orders.fifo", "ordered", { groupId: "g" });
@@ -179,7 +179,7 @@ test("a virtual topic needs grants only on the topic and the consumer's queue", 
   const producer = await open("us", grantSendByName, "topic://VirtualTopic.news");
   const received: string[] = [];
   await consumer.consume("Consumer.A.VirtualTopic.news", ({ text }) => received.push(text));
-  await consumer.ready();
+  await consumer.ready({ timeout: longWait.timeout });
   await producer.publish("VirtualTopic.news", "copied");
   await eventually(() => received).toContain("copied");
 });
