@@ -99,7 +99,7 @@ export function spanmqMiddleware(options: SpanMqMiddlewareOptions): SpanMqMiddle
 }
 
 function consume(invocation: Invocation, handler: Handler): Promise<void> {
-  if (typeof handler !== "function" || invocation.running)
+  if (typeof handler !== "function" || invocation.running !== undefined)
     throw new SpanMqError("call event.consume once, with a function that handles one message", {
       code: "INVALID_ARGUMENT",
     });
