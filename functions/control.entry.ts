@@ -1,4 +1,3 @@
-import type { Context } from "aws-lambda";
 import { createDestinationGuard } from "../aws/destinations/guard.ts";
 import { createResourceManager } from "../aws/destinations/resources.ts";
 import { createMessageSender } from "../aws/destinations/sender.ts";
@@ -18,7 +17,7 @@ import { createProbeSender } from "../aws/sqs/probes.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
 import { createControlHandler } from "./control.ts";
 import { readEnvironment } from "./environment/broker.ts";
-import { createLazy } from "./shared/lazy.ts";
+import { createOnFirstUse } from "./shared/start-up.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
 import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
 
@@ -68,8 +67,4 @@ export async function create(env: Environment) {
   return createControlHandler(ports, createObserver(sinks));
 }
 
-const getHandler = createLazy(() => create(process.env));
-
-export async function handler(event: never, context: Context) {
-  return (await getHandler())(event, context);
-}
+export const handler = createOnFirstUse(() => create(process.env));

@@ -1,5 +1,4 @@
 import { randomUUID } from "node:crypto";
-import type { Context } from "aws-lambda";
 import { createMessageSender } from "../aws/destinations/sender.ts";
 import { createDynamoAudit } from "../aws/dynamodb/audit.ts";
 import { createDepthCache } from "../aws/memory/depth-cache.ts";
@@ -11,8 +10,8 @@ import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
 import type { Plan } from "../core/routing/plan.ts";
 import { createDispatchHandler } from "./dispatch.ts";
 import { readEnvironment } from "./environment/broker.ts";
-import { createLazy } from "./shared/lazy.ts";
 import { createSourceResolver } from "./shared/sources.ts";
+import { createOnFirstUse } from "./shared/start-up.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
 import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
 
@@ -50,8 +49,4 @@ export async function create(env: Environment) {
   );
 }
 
-const getHandler = createLazy(() => create(process.env));
-
-export async function handler(event: never, context: Context) {
-  return (await getHandler())(event, context);
-}
+export const handler = createOnFirstUse(() => create(process.env));

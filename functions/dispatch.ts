@@ -4,11 +4,11 @@ import { fromLambdaRecord } from "../aws/lambda/event-records.ts";
 import { type DrainPorts, drainQueue } from "../core/broker/dispatch/drain/drain.ts";
 import { dispatchBatch } from "../core/broker/dispatch/intake/intake.ts";
 import type { IntakeSource } from "../core/broker/dispatch/shared/source.ts";
-import { getBackOffSeconds } from "../core/delivery/back-off.ts";
 import type { DrainRequest } from "../core/model/events.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import type { ViewReader } from "../core/ports/state.ts";
 import { buildBatchResponse } from "./shared/batch-response.ts";
+import { backOffBatch } from "./shared/start-up.ts";
 import { getTimeReserveMs } from "./shared/time-reserve.ts";
 import type { Observer } from "./telemetry/broker.ts";
 
@@ -65,16 +65,12 @@ export function createDispatchHandler(
 async function resolveSourceOrBackOff(
   ports: DispatchPorts,
   queueArn: string,
-  { Records }: SQSEvent,
+  event: SQSEvent,
 ): Promise<IntakeSource> {
   try {
     return await ports.resolveSource(queueArn);
   } catch (error) {
-    const retries = Records.map(({ receiptHandle, attributes }) => ({
-      receipt: receiptHandle,
-      seconds: getBackOffSeconds(Number(attributes.ApproximateReceiveCount)),
-    }));
-    await ports.redelivery.delay(queueArn, retries);
+    await backOffBatch(ports.redelivery, event);
     throw error;
   }
 }

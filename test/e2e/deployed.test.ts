@@ -150,6 +150,13 @@ describe("the example deployed by the CDK, with each function in its own process
   };
   const openAdmin = () =>
     connectAdmin({ network, broker: "us", env: cloud.environmentFor(regions.us), timeoutMs });
+  /** A probe that reached a broker during its deployment stays in the queue until its retry. */
+  const waitForIdleLinks = async () => {
+    const admin = await openAdmin();
+    const listBusy = async () =>
+      (await admin.status()).links.filter(({ inbound }) => inbound !== 0);
+    await expect.poll(listBusy, { timeout: timeoutMs, interval: 1_000 }).toEqual([]);
+  };
   const openBridge = async () => (await openAdmin()).getBridge(bridge.name);
   const destroy = (broker: BrokerName) => cloud.destroy(assembly, `spanmq-${network}-${broker}`);
   const listAllResources = async () => [
@@ -268,6 +275,7 @@ describe("the example deployed by the CDK, with each function in its own process
   test("C12 leaves no resources when us is destroyed first", async () => {
     for (const { service, names } of await listAllResources())
       expect(names, service).not.toEqual([]);
+    await waitForIdleLinks();
     await destroy("us");
     await destroy("eu");
     await expectNoResources();
@@ -279,6 +287,7 @@ describe("the example deployed by the CDK, with each function in its own process
     expect(await receiveFrom("eu", "invoices.paid", 1)).toEqual(["again"]);
     // Until us has processed its start-up events, it sends probes that eu counts as messages.
     await waitForIdleControl("us");
+    await waitForIdleLinks();
     await destroy("eu");
     await destroy("us");
     await expectNoResources();
