@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -23,14 +23,28 @@ export function installMiniStack(): Promise<string> {
   return installPythonTool("ministack", "1.5.33");
 }
 
-/** Installs a program from PyPI under .cache, unless it is there, and returns its executable. */
+/**
+ * Installs a program from PyPI under .cache, unless it is there, and returns its executable.
+ * Test files can call this at the same time. Each installs into its own folder, and the first to
+ * finish creates the link that all of them use.
+ */
 export async function installPythonTool(name: string, version: string): Promise<string> {
-  const venvFolder = join(import.meta.dirname, "../../../.cache", `${name}-${version}`);
-  const command = join(venvFolder, "bin", name);
+  const folder = join(import.meta.dirname, "../../../.cache", `${name}-${version}`);
+  const command = join(folder, name);
   if (existsSync(command)) return command;
-  // Remove what an interrupted installation left behind.
-  await rm(venvFolder, { recursive: true, force: true });
-  await mkdir(venvFolder, { recursive: true });
+  await mkdir(folder, { recursive: true });
+  const venvFolder = await mkdtemp(join(folder, "venv-"));
+  try {
+    await createVenv(venvFolder, name, version);
+    await symlink(join(venvFolder, "bin", name), command);
+  } catch (error) {
+    await rm(venvFolder, { recursive: true, force: true });
+    if (!existsSync(command)) throw error;
+  }
+  return command;
+}
+
+async function createVenv(venvFolder: string, name: string, version: string): Promise<void> {
   try {
     await run("python3", ["-m", "venv", venvFolder]);
     await run(join(venvFolder, "bin", "python3"), [
@@ -49,5 +63,4 @@ export async function installPythonTool(name: string, version: string): Promise<
       { cause },
     );
   }
-  return command;
 }
