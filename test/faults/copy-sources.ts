@@ -8,6 +8,7 @@ const folders = [
   "functions",
   "infra",
   "client",
+  "admin",
   "bridge",
   "local",
   "cli",
