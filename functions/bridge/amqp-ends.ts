@@ -39,7 +39,7 @@ export function createAmqpEnds(
   };
 }
 
-/** Every invocation connects anew, so the login is kept for as long as it works. */
+/** Caches the login until it fails, because every invocation opens a new connection. */
 function createProvider<Context, Connection>(
   end: AmqpEndConfig,
   host: AmqpHost,

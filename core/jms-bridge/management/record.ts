@@ -39,7 +39,7 @@ export interface BridgeStore {
 
 /** Why a target accepted nothing. */
 export interface TargetFailure {
-  /** Only `unavailable` counts towards `maxRetries`. `invalid` is the fault of the messages. */
+  /** Only `unavailable` counts towards `maxRetries`. `invalid` means a bad message. */
   readonly kind: "unavailable" | "full" | "invalid";
   readonly why: string;
 }

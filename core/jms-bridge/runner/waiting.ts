@@ -1,7 +1,7 @@
 import { withResolvers } from "../../with-resolvers.ts";
 import type { BridgeHost } from "./ports.ts";
 
-/** Lets tasks wait for a condition. Whoever changes what a condition reads calls `notify`. */
+/** Lets tasks wait for a condition. Call `notify` after changing the state that it tests. */
 export class Monitor {
   readonly #host: BridgeHost;
   readonly #checks = new Set<() => void>();
