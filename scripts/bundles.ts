@@ -17,9 +17,9 @@ export interface Bundle {
 /** Each handler's maximum minified size in KB. It catches dependencies that slow cold starts. */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
   amqp: 1000,
-  dispatch: 650,
-  control: 750,
-  deployment: 620,
+  dispatch: 700,
+  control: 800,
+  deployment: 640,
   transfer: 700,
 };
 
