@@ -36,11 +36,12 @@ export function describeEvent(event: BridgeEvent): string {
       return `may have lost ${event.count} of its messages: ${event.detail}`;
     case "dead-lettered":
       return `dead-lettered ${event.messageId ?? "a message"} (${event.reason}: ${event.detail})`;
-    case "stranded":
-      return (
-        `left ${event.messageId ?? "a message"} at the source (${event.reason}: ` +
-        `${event.detail}): set \`deadLetters\` to a target that accepts it`
-      );
+    case "stranded": {
+      const { messageId = "a message", reason, detail } = event;
+      const report = `left ${messageId} at the source (${reason}: ${detail})`;
+      if (reason === "incomplete") return report;
+      return `${report}: set \`deadLetters\` to a target that accepts it`;
+    }
     default:
       return event satisfies never;
   }

@@ -63,6 +63,11 @@ export class Diverter {
     return this.deadLetter(transfer, { reason: "echo", detail });
   }
 
+  /** Only the source has the whole message, so no copy may replace it. */
+  async handleIncomplete(transfer: Transfer, detail: string): Promise<void> {
+    this.#strand(transfer, { reason: "incomplete", detail });
+  }
+
   async handleUnmatched(transfer: Transfer): Promise<void> {
     const { counters, ends, host } = this.#context;
     // A subscription has its own copy of each message, so discarding it affects nobody else.
@@ -100,9 +105,12 @@ export class Diverter {
     this.#context.emit({ event: "stranded", messageId: transfer.message.id, ...cause });
     this.#strandedCount += 1;
     if (this.#strandedCount < maxStrandedMessages) return;
+    const advice =
+      cause.reason === "incomplete"
+        ? cause.detail
+        : "set `deadLetters` to a target that accepts them";
     throw new BridgeConfigurationError(
-      `${maxStrandedMessages} undeliverable messages remain at the source: ` +
-        "set `deadLetters` to a target that accepts them",
+      `${maxStrandedMessages} undeliverable messages remain at the source: ${advice}`,
     );
   }
 

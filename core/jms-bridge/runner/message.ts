@@ -48,4 +48,6 @@ export interface TargetMessage extends BridgeMessage {
   readonly id: string;
   /** Set in ONCE_AND_ONLY_ONCE. A target that deduplicates stores one message per value. */
   readonly deduplicationId?: string;
+  /** True if the bridge sends the message because it could not deliver it. */
+  readonly isDeadLetter?: boolean;
 }

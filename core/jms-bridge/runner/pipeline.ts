@@ -157,8 +157,10 @@ export class Pipeline {
 
   #admit(delivery: SourceDelivery): void {
     const transfer = createTransfer(delivery, this.#context);
-    const { undecodable: detail, unmatched } = delivery;
+    const { undecodable: detail, incomplete, unmatched } = delivery;
     if (!this.#held.add(transfer)) this.#context.counters.duplicateCount += 1;
+    else if (incomplete !== undefined)
+      this.#track(this.#diverter.handleIncomplete(transfer, incomplete));
     else if (this.#history.isRecent(transfer)) this.#dropDuplicates([transfer]);
     else if (detail !== undefined)
       this.#track(this.#diverter.deadLetter(transfer, { reason: "undecodable", detail }));

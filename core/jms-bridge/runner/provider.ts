@@ -14,6 +14,8 @@ export interface ConnectContext {
   onAbandoned(cleanUp: () => void): void;
   /** Reports that the connection broke, so that an idle bridge reconnects too. */
   reportFailure(error: unknown): void;
+  /** Reports a problem that does not stop the bridge, as a `warning` event. */
+  reportWarning?(detail: string): void;
 }
 
 export interface SourceContext extends ConnectContext {
@@ -41,14 +43,30 @@ export interface SourceDelivery {
   readonly message: BridgeMessage;
   /** Why the message could not be decoded. The bridge dead-letters it, with the raw body. */
   readonly undecodable?: string;
+  /**
+   * Why `message` is only a part of what the source stores. The bridge leaves it at the source,
+   * because a dead letter would be incomplete too.
+   */
+  readonly incomplete?: string;
   /** True if the message does not match the selector, and the source cannot leave it to others. */
   readonly unmatched?: boolean;
   /** Identifies the message across redeliveries, where `message.id` does not. */
   readonly deduplicationId?: string;
+  /**
+   * Where the message was stored, if the source covers several destinations. Messages from
+   * different destinations are never duplicates of each other.
+   */
+  readonly destination?: string;
 }
 
 export interface DeadLetterCause {
-  readonly reason: "undecodable" | "too-large" | "target-refused" | "echo" | "unmatched";
+  readonly reason:
+    | "undecodable"
+    | "too-large"
+    | "target-refused"
+    | "echo"
+    | "unmatched"
+    | "incomplete";
   readonly detail: string;
 }
 

@@ -122,11 +122,8 @@ export class Session {
 
   /** Keeps only the first failure, because later ones usually follow from it. */
   fail(end: EndName, error: unknown): void {
-    const provider = this.#context.ends[end];
-    const label =
-      typeof provider === "object" && "address" in provider ? `${end} ${provider.address}` : end;
     this.#failure ??= {
-      detail: `${label}: ${describeFailure(error)}`,
+      detail: `${this.#describeEnd(end)}: ${describeFailure(error)}`,
       // The name also identifies the class from another copy of this package.
       isPermanent: error instanceof Error && error.name === "BridgeConfigurationError",
     };
@@ -144,6 +141,13 @@ export class Session {
     this.end();
     this.#calls.abandonAll();
     await Promise.all(this.#opened.splice(0).map((connection) => this.#disconnect(connection)));
+  }
+
+  #describeEnd(end: EndName): string {
+    const provider = this.#context.ends[end];
+    return typeof provider === "object" && "address" in provider
+      ? `${end} ${provider.address}`
+      : end;
   }
 
   #openTarget(end: EndName, provider: TargetProvider): Promise<TargetConnection> {
@@ -164,6 +168,8 @@ export class Session {
       connectTimeoutMs,
       onAbandoned: (cleanUp) => (isAbandoned ? cleanUp() : void cleanUps.push(cleanUp)),
       reportFailure: (error) => this.fail(end, error),
+      reportWarning: (detail) =>
+        this.#context.emit({ event: "warning", detail: `${this.#describeEnd(end)}: ${detail}` }),
     };
     try {
       const connection = await this.#calls.run(() => {

@@ -43,9 +43,11 @@ export function createTransfer(
   // AMQP producers choose their own ids. With the body in the key, two different messages that
   // share an id are both delivered.
   const bodyHash = host.hash(serializeBody(message.body));
-  const identify = () => [route.sourceId, message.id || sourceId, bodyHash].join("|");
+  // A broker gives the same id to the copies of a message that was sent to several destinations.
+  const scope = delivery.destination === undefined ? "" : `|${delivery.destination}`;
+  const identify = () => [route.sourceId + scope, message.id || sourceId, bodyHash].join("|");
   const origin = getOrigin(message, route, identify, host.hash);
-  const ownId = createBridgedId(settings.name, sourceId, host.hash);
+  const ownId = createBridgedId(settings.name, sourceId + scope, host.hash);
   const key =
     settings.qualityOfServiceMode === "DUPLICATES_OK"
       ? undefined
@@ -112,6 +114,7 @@ export function toDeadLetter(
   const { id, expiration, properties } = transfer.message;
   return {
     ...toUnmatchedMessage(transfer, now),
+    isDeadLetter: true,
     expiration: 0,
     deliveryMode: "PERSISTENT",
     properties: {
