@@ -22,6 +22,7 @@ import { readEnvironment } from "./environment/broker.ts";
 import { createOnFirstUse } from "./shared/start-up.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
 import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
+import { createFaultGauge, createHealthObserver } from "./telemetry/health.ts";
 
 /**
  * Connects the control handler, which maintains a broker's routing state, to the AWS adapters. The
@@ -71,7 +72,8 @@ export async function create(env: Environment) {
     handlerTimeoutMs: environment.timeoutSeconds * 1_000,
     clock: Date.now,
   };
-  return createControlHandler(ports, createObserver(sinks));
+  const gauge = createFaultGauge(environment, env.SPANMQ_HEALTH_ALARM === "true");
+  return createControlHandler(ports, createObserver(sinks), createHealthObserver(sinks, gauge));
 }
 
 export const handler = createOnFirstUse(() => create(process.env));

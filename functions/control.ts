@@ -7,6 +7,7 @@ import { runTick } from "../core/broker/control/maintenance/tick.ts";
 import type { ControlPorts } from "../core/broker/control/shared/types.ts";
 import { type RecordOutcome, toRecordOutcome } from "../core/broker/dispatch/intake/outcome.ts";
 import { deadLetterUndecodable } from "../core/broker/dispatch/send/undecodable.ts";
+import { checkHealth } from "../core/broker/health/check.ts";
 import { conflictRetrySeconds } from "../core/broker/state/conflict.ts";
 import { getBackOffSeconds } from "../core/delivery/back-off.ts";
 import type { TransportRecord } from "../core/message/message.ts";
@@ -15,6 +16,7 @@ import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import type { MessageSender } from "../core/ports/send.ts";
 import { buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
 import type { Observer } from "./telemetry/broker.ts";
+import type { HealthObserver } from "./telemetry/health.ts";
 
 export interface ControlHandlerPorts extends ControlPorts {
   readonly redelivery: RedeliveryScheduler;
@@ -29,10 +31,15 @@ export interface Tick {
  * Creates the Lambda handler of the control function, which maintains a broker's routing state. It
  * handles the scheduled tick and SQS batches of control events, such as a consumer attaching.
  */
-export function createControlHandler(ports: ControlHandlerPorts, observer: Observer) {
+export function createControlHandler(
+  ports: ControlHandlerPorts,
+  observer: Observer,
+  observeHealth: HealthObserver,
+) {
   return middy<SQSEvent | Tick, SQSBatchResponse | undefined>().handler(async (event) => {
     if ("tick" in event) {
       await runTick(ports, ports.clock());
+      observeHealth(await checkHealth(ports, ports.clock()));
       return undefined;
     }
     const records = event.Records.map(fromLambdaRecord);

@@ -4,6 +4,7 @@ import { sumDepth } from "../shared/queues.ts";
 import type { ConsumerInfo } from "../types/destinations.ts";
 import type {
   BridgeInfo,
+  BrokerFault,
   BrokerStatus,
   DeadLetterQueue,
   LinkStatus,
@@ -15,6 +16,7 @@ import type { MeasuredQueue } from "./backlogs.ts";
 /** Everything that `status` has read from one broker. */
 export interface BrokerReport {
   readonly status: BrokerStatus;
+  readonly faults: readonly BrokerFault[];
   readonly links: readonly LinkStatus[];
   readonly bridges: readonly BridgeInfo[];
   readonly consumers: readonly ConsumerInfo[];
@@ -50,6 +52,7 @@ export function findProblems(
   for (const report of reports) {
     const { broker } = report.status;
     add(broker, "broker", checkBroker(report.status));
+    for (const fault of report.faults) add(broker, "broker", describeFault(fault));
     for (const link of report.links) add(broker, "link", checkLink(link, now));
     for (const bridge of report.bridges) add(broker, "bridge", checkBridge(bridge));
     for (const consumer of report.consumers) add(broker, "handler", checkHandler(consumer, report));
@@ -64,6 +67,11 @@ function checkBroker({ broker, state, unreadQueues }: BrokerStatus): Finding {
   if (state === "closing") return toError(`Broker ${broker} is being destroyed.`, command);
   if (unreadQueues === 0) return undefined;
   return toWarning(`${unreadQueues} of the queues at ${broker} were not measured.`, command);
+}
+
+function describeFault({ broker, what, resource, error, since }: BrokerFault): Finding {
+  const time = new Date(since).toISOString().replace(/\.\d+Z$/, "Z");
+  return toError(`Broker ${broker} ${what} (${resource}, since ${time}): ${error}`, ["doctor"]);
 }
 
 function checkLink(

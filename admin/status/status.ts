@@ -12,6 +12,7 @@ import { type AdminNetwork, readBrokers } from "../shared/network.ts";
 import { countMessages, sumDepth } from "../shared/queues.ts";
 import type { Backlog, BrokerStatus, NetworkStatus } from "../types/status.ts";
 import { listConsumerQueues, measureQueue } from "./backlogs.ts";
+import { readFaults } from "./faults.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
 
 export async function readStatus(
@@ -24,12 +25,13 @@ export async function readStatus(
     network,
     options,
     async (broker): Promise<BrokerReport[]> => {
-      const [contents, links, bridges] = await Promise.all([
+      const [contents, links, bridges, faults] = await Promise.all([
         readContents(broker, maxQueues),
         readLinkEnds(broker),
         readBridges(broker, network),
+        readFaults(broker, Date.now()),
       ]);
-      return [{ ...contents, links, bridges }];
+      return [{ ...contents, links, bridges, faults }];
     },
   );
   const checkedAt = Date.now();
@@ -41,6 +43,7 @@ export async function readStatus(
     problems,
     brokers: reports.map(({ status }) => status),
     unreachable,
+    faults: reports.flatMap(({ faults }) => faults),
     links: mergeLinkEnds(
       reports.flatMap(({ links }) => links),
       options,
@@ -56,7 +59,7 @@ export async function readStatus(
 async function readContents(
   broker: AdminBroker,
   maxQueues: number,
-): Promise<Omit<BrokerReport, "links" | "bridges">> {
+): Promise<Omit<BrokerReport, "links" | "bridges" | "faults">> {
   const {
     config,
     record,

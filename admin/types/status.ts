@@ -35,6 +35,8 @@ export interface NetworkStatus {
   readonly problems: readonly Problem[];
   readonly brokers: readonly BrokerStatus[];
   readonly unreachable: readonly UnreachableBroker[];
+  /** The lasting failures behind the problems of kind `broker`, with their causes. */
+  readonly faults: readonly BrokerFault[];
   readonly links: readonly LinkStatus[];
   readonly bridges: readonly BridgeInfo[];
   /** Queues that hold messages, largest first. */
@@ -50,6 +52,18 @@ export interface Problem {
   readonly message: string;
   /** The arguments of the `spanmq` command to run next, without connection flags. */
   readonly command: readonly string[];
+}
+
+/** Something that a broker has failed to do for a minute or more, and keeps retrying. */
+export interface BrokerFault {
+  readonly broker: string;
+  /** For example, "cannot send to queue://orders". */
+  readonly what: string;
+  /** The name or ARN of the AWS resource that fails. */
+  readonly resource: string;
+  /** The latest error. */
+  readonly error: string;
+  readonly since: number;
 }
 
 export interface BrokerStatus {

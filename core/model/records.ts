@@ -154,6 +154,21 @@ export interface LeaseRecord {
   readonly until: number;
 }
 
+/** A failure that the broker keeps retrying. `core/broker/health/faults.ts` has the rules. */
+export interface FaultRecord {
+  /** Continues the sentence "Broker us ...", for example "cannot subscribe to topic://prices". */
+  readonly what: string;
+  /** The name or ARN of the AWS resource that fails. */
+  readonly resource: string;
+  /** AWS's latest error. */
+  readonly error: string;
+  readonly since: number;
+  /** When the failure was last reported. */
+  readonly seenAt: number;
+  /** When it counts as repaired, unless it is reported again. */
+  readonly expiresAt: number;
+}
+
 /** Whether a queue was empty when it was last checked. The message count is not stored. */
 export interface DepthReading {
   readonly at: number;
@@ -243,5 +258,7 @@ export interface StateRecords {
    * Only avoids duplicate work, since all writes are conditional. Id: destination key or "tick".
    */
   lease: LeaseRecord;
+  /** Control and dispatch both write these. Id: chosen by the reporter. */
+  fault: FaultRecord;
 }
 export type RecordKind = keyof StateRecords;

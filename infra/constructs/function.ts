@@ -40,10 +40,12 @@ export interface BrokerFunctionProps {
 export class BrokerFunction extends Construct {
   readonly function: NodejsFunction;
   readonly role: Role;
+  readonly entry: string;
 
   constructor(scope: Construct, id: string, props: BrokerFunctionProps) {
     super(scope, id);
     const { functionName, roleName = functionName } = props;
+    this.entry = props.entry;
     const logGroup = new LogGroup(this, "Log", {
       logGroupName: `/aws/lambda/${functionName}`,
       retention: RetentionDays.ONE_MONTH,

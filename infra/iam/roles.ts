@@ -62,10 +62,10 @@ export function getDispatchPermissions(topology: Topology): readonly Permission[
       conditions: restrictToPartitions("counter#*"),
     },
     {
-      // The owners of message groups.
+      // The owners of message groups, and the faults that `status` shows.
       actions: ["dynamodb:PutItem"],
       resources: [stateTableArn],
-      conditions: restrictToPartitions("group#*"),
+      conditions: restrictToPartitions("group#*", "fault#*"),
     },
     { actions: auditActions, resources: [local.tableArn(local.auditTable)] },
     { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },

@@ -5,16 +5,21 @@ import { CfnFunction } from "aws-cdk-lib/aws-lambda";
 import { Topic } from "aws-cdk-lib/aws-sns";
 import { CfnQueue } from "aws-cdk-lib/aws-sqs";
 import type { Topology } from "../config/topology.ts";
-import { isRuntimeFunction } from "../constructs/function.ts";
+import { BrokerFunction, isRuntimeFunction } from "../constructs/function.ts";
 import { visitConstructs, visitResources } from "../constructs/visit.ts";
 
 const period = Duration.minutes(1);
+const controlEntry = "functions/control.entry.ts";
 
 /** Adds alarms for the broker's health, and connects all of the broker's alarms to a topic. */
 export function addNotifications(stack: Stack, topology: Topology, nameOrArn: string): void {
   const topicArn = nameOrArn.startsWith("arn:") ? nameOrArn : topology.local.topicArn(nameOrArn);
   const action = new SnsAction(Topic.fromTopicArn(stack, "SpanMQAlarmTopic", topicArn));
   for (const scope of stack.node.children) {
+    visitConstructs(scope, (node) => {
+      if (node instanceof BrokerFunction && node.entry === controlEntry)
+        watchFaults(node, topology);
+    });
     visitResources(scope, CfnQueue, (queue) => watchSystemQueue(queue, topology));
     visitResources(scope, CfnFunction, watchFunction);
     visitConstructs(scope, (alarm) => {
@@ -23,6 +28,27 @@ export function addNotifications(stack: Stack, topology: Topology, nameOrArn: st
       alarm.addOkAction(action);
     });
   }
+}
+
+/** Each tick publishes the metric, so missing data means that maintenance has stopped. */
+function watchFaults(control: BrokerFunction, { config: { network, broker } }: Topology): void {
+  control.function.addEnvironment("SPANMQ_HEALTH_ALARM", "true");
+  new Alarm(control, "Faults", {
+    metric: new Metric({
+      namespace: "SpanMQ",
+      metricName: "faults",
+      dimensionsMap: { service: "spanmq", network, broker },
+      statistic: Stats.MAXIMUM,
+      period,
+    }),
+    threshold: 1,
+    // Ticks do not align with CloudWatch's minutes, so one minute can have no data.
+    evaluationPeriods: 2,
+    treatMissingData: TreatMissingData.BREACHING,
+    alarmDescription:
+      `Broker ${broker} of network ${network} has a lasting fault, or its maintenance has ` +
+      "stopped. `spanmq status` names the cause.",
+  });
 }
 
 function watchSystemQueue(queue: CfnQueue, { local, config }: Topology): void {

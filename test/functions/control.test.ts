@@ -73,6 +73,7 @@ async function setUpHandler({ configured = true, buries = true } = {}) {
       controlled: (outcomes) => void observed.push(...outcomes),
       passed: () => {},
     },
+    () => {},
   );
   return { handler, deadLettered, sent, observed, malformed, redelivery, stateStore };
 }

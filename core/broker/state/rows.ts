@@ -38,6 +38,7 @@ export const destinationRows = defineRows("destination");
 export const discoveryRows = defineRows("discovered");
 export const drainRows = defineRows("pass");
 export const durableRows = defineRows("durable");
+export const faultRows = defineRows("fault");
 export const helloRows = defineRows("hello");
 export const leaseRows = defineRows("lease");
 export const linkRows = defineRows("link");

@@ -1,0 +1,98 @@
+import type { FaultRecord } from "../../model/records.ts";
+import type { StateStore } from "../../ports/state.ts";
+import { faultRows } from "../state/rows.ts";
+
+/** One failure of something that the broker keeps retrying. */
+export interface FaultReport extends Pick<FaultRecord, "what" | "resource" | "error"> {
+  /** Reports with the same id describe one fault, such as `subscribe|topic://prices`. */
+  readonly id: string;
+  /** When the failures began, if the caller knows that this is not the first. @default now */
+  readonly since?: number;
+  /** When the caller will try again. @default one minute */
+  readonly retryInMs?: number;
+}
+
+/** Two ticks in a row are a little less than a minute apart at times. */
+const lastingAfterMs = 50_000;
+/** How late a retry may be before its fault counts as repaired. */
+const retryMarginMs = 60_000;
+/** Many invocations can report one fault at once. Most of them need not write. */
+const minExtensionMs = 10_000;
+const maxErrorLength = 1_000;
+
+/**
+ * Records a failure. Call it on every failed attempt. A fault whose reports span about a minute is
+ * lasting: `status` shows it as an error, and the `faults` metric counts it. It ends a minute after
+ * a retry was due and nothing was reported, so a caller that succeeds has nothing to do.
+ *
+ * Never throws, because the table may be what is broken. Returns false if it could not be used.
+ */
+export async function reportFault(
+  stateStore: StateStore,
+  report: FaultReport,
+  now: number,
+): Promise<boolean> {
+  const rows = faultRows(stateStore);
+  try {
+    const stored = await rows.read(report.id);
+    const previous = stored && isOpen(stored.value, now) ? stored.value : undefined;
+    const next = toFaultRecord(report, previous, now);
+    // After a conflict, another invocation has reported the same fault.
+    if (!previous || addsTo(previous, next)) await rows.tryWrite(report.id, next, stored);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Ends a fault at once. It costs a read, so call it only after an earlier failure. Never throws. */
+export async function clearFault(stateStore: StateStore, id: string): Promise<void> {
+  const rows = faultRows(stateStore);
+  try {
+    const stored = await rows.read(id);
+    if (stored) await rows.tryWrite(id, undefined, stored);
+  } catch {
+    // The fault expires instead.
+  }
+}
+
+/** Whether a fault has outlived a brief failure and has not been repaired. */
+export function isLasting(fault: FaultRecord, now: number): boolean {
+  return isOpen(fault, now) && hasRecurred(fault);
+}
+
+export function isOpen({ expiresAt }: FaultRecord, now: number): boolean {
+  return now < expiresAt;
+}
+
+export function describeError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.name === "Error" ? error.message : `${error.name}: ${error.message}`;
+}
+
+function toFaultRecord(
+  { what, resource, error, since, retryInMs = 60_000 }: FaultReport,
+  previous: FaultRecord | undefined,
+  now: number,
+): FaultRecord {
+  return {
+    what,
+    resource,
+    error: error.slice(0, maxErrorLength),
+    since: Math.min(since ?? now, previous?.since ?? now),
+    seenAt: now,
+    expiresAt: Math.max(now + retryInMs + retryMarginMs, previous?.expiresAt ?? 0),
+  };
+}
+
+function addsTo(previous: FaultRecord, next: FaultRecord): boolean {
+  return (
+    hasRecurred(next) !== hasRecurred(previous) ||
+    next.seenAt - previous.seenAt >= minExtensionMs ||
+    next.expiresAt - previous.expiresAt >= minExtensionMs
+  );
+}
+
+function hasRecurred({ since, seenAt }: FaultRecord): boolean {
+  return seenAt - since >= lastingAfterMs;
+}

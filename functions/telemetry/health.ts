@@ -1,0 +1,33 @@
+import { Metrics, MetricUnit } from "@aws-lambda-powertools/metrics";
+import type { FaultRecord } from "../../core/model/records.ts";
+import type { Sinks } from "./broker.ts";
+
+/** Publishes a broker's lasting faults. The metric travels in the log, so it needs no AWS call. */
+export type HealthObserver = (faults: readonly FaultRecord[]) => void;
+
+/** Sets the `faults` metric. */
+type FaultGauge = (faults: number) => void;
+
+export function createHealthObserver({ log }: Sinks, setGauge: FaultGauge): HealthObserver {
+  return (faults) => {
+    for (const { what, resource, error, since } of faults)
+      log("warn", "fault", { what, resource, why: error, since });
+    setGauge(faults.length);
+  };
+}
+
+/**
+ * The dimensions name the network, because two networks in one account can have brokers with the
+ * same name. CloudWatch bills each metric, so only a broker with an alarm publishes zeros.
+ */
+export function createFaultGauge(
+  { network, broker }: { readonly network: string; readonly broker: string },
+  publishesZero: boolean,
+): FaultGauge {
+  const metrics = new Metrics({ namespace: "SpanMQ", serviceName: "spanmq" }).singleMetric();
+  return (faults) => {
+    if (faults === 0 && !publishesZero) return;
+    metrics.addDimensions({ network, broker });
+    metrics.addMetric("faults", MetricUnit.Count, faults);
+  };
+}
