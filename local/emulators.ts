@@ -2,12 +2,12 @@ import dynalite from "dynalite";
 import { buildApp } from "fauxqs";
 // fauxqs does not export this pattern. The package build bundles both.
 import { INVALID_MESSAGE_BODY_CHAR } from "../node_modules/fauxqs/dist/sqs/sqsTypes.js";
-import { createReportingSqsStore } from "./dead-letters.ts";
-import { resolveQueuesByRegion } from "./queue-regions.ts";
-import { returnReachableQueueUrls } from "./queue-urls.ts";
-import { patchQueueDepths } from "./services/depths.ts";
+import { reportDeadLetters } from "./messaging/dead-letters.ts";
+import { recordFairQueueGroups } from "./messaging/fair-queues.ts";
+import { resolveQueuesByRegion } from "./messaging/queue-regions.ts";
+import { returnReachableQueueUrls } from "./messaging/queue-urls.ts";
+import { createStores } from "./messaging/stores.ts";
 import { close, explainPortConflict, listen } from "./services/listen.ts";
-import { createStores } from "./sns-filtering.ts";
 
 export interface Emulators {
   readonly sqs: string;
@@ -32,9 +32,9 @@ export async function startEmulators({
 } = {}): Promise<Emulators> {
   allowSupplementaryCharacters();
   const stores = createStores();
-  if (onDeadLetter) stores.sqsStore = createReportingSqsStore(onDeadLetter);
+  if (onDeadLetter) reportDeadLetters(stores.sqsStore, onDeadLetter);
   const fauxqs = buildApp({ logger: false, stores });
-  patchQueueDepths(fauxqs);
+  recordFairQueueGroups(fauxqs);
   resolveQueuesByRegion(fauxqs);
   returnReachableQueueUrls(fauxqs);
   const database = dynalite({ createTableMs: 0, deleteTableMs: 0 });

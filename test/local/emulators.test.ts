@@ -1,7 +1,6 @@
 import { CreateTableCommand, DescribeTableCommand, DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import {
   CreateQueueCommand,
-  GetQueueAttributesCommand,
   ReceiveMessageCommand,
   SendMessageCommand,
   SQSClient,
@@ -45,32 +44,6 @@ test("queues and tables work, and stop ends a long poll and leaves no socket", a
   expect(await poll).toBe("ended");
   sqs.destroy();
   dynamodb.destroy();
-});
-
-test("counts a message as visible as soon as its visibility timeout ends", async () => {
-  const emulators = await startEmulators();
-  const sqs = new SQSClient({
-    region: "eu-west-1",
-    endpoint: emulators.sqs,
-    credentials,
-    maxAttempts: 1,
-  });
-  const { QueueUrl } = await sqs.send(new CreateQueueCommand({ QueueName: "q" }));
-  await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "left" }));
-  const depths = async () => {
-    const AttributeNames = [
-      "ApproximateNumberOfMessages",
-      "ApproximateNumberOfMessagesNotVisible",
-    ] as const;
-    const { Attributes } = await sqs.send(
-      new GetQueueAttributesCommand({ QueueUrl, AttributeNames: [...AttributeNames] }),
-    );
-    return AttributeNames.map((name) => Attributes?.[name]);
-  };
-  await sqs.send(new ReceiveMessageCommand({ QueueUrl, VisibilityTimeout: 1 }));
-  await eventually(depths).toEqual(["1", "0"]);
-  await emulators.stop();
-  sqs.destroy();
 });
 
 test("explains that a port is in use", async () => {

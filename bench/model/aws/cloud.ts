@@ -3,9 +3,9 @@ import type { InvokeCommandInput } from "@aws-sdk/client-lambda";
 import * as ssm from "@aws-sdk/client-ssm";
 import type { SqsSpyMessage } from "fauxqs";
 import { createLocalFunctions } from "../../../local/lambda/functions.ts";
+import { LocalSqsStore } from "../../../local/messaging/sqs-store.ts";
 import { createParameterStore } from "../../../local/services/parameters.ts";
 import { buildArn } from "../../../local/template/resource-type.ts";
-import { SqsStore } from "../../../node_modules/fauxqs/dist/sqs/sqsStore.js";
 import { assumptions } from "../assumptions.ts";
 import { type HoldClock, runInVirtualTime, sleep } from "../virtual-time.ts";
 import { type Call, createServiceError } from "./call.ts";
@@ -41,7 +41,7 @@ export class ModelCloud {
   /** The URLs of the queues that reject every send. */
   readonly rejectingQueues = new Set<string>();
   readonly #arrivalsByQueue = new Map<string, Arrival[]>();
-  readonly #queues: SqsStore = Object.assign(new SqsStore(), {
+  readonly #queues: LocalSqsStore = Object.assign(new LocalSqsStore(), {
     spy: { addMessage: (event: SqsSpyMessage) => this.#recordArrival(event) },
   });
   readonly #sqs = new ModelSqs(this.#queues);

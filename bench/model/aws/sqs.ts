@@ -11,7 +11,7 @@ interface LongPoll {
   readonly respond: (messages: sdk.Message[]) => void;
 }
 
-/** SQS: the fauxqs emulator, with long polls and FIFO batches that behave as on AWS. */
+/** SQS: the fauxqs emulator, with long polls that behave as on AWS. */
 export class ModelSqs {
   readonly #store: SqsStore;
   readonly #pollsByQueue = new Map<SqsQueue, Set<LongPoll>>();
@@ -23,7 +23,6 @@ export class ModelSqs {
   async call(call: Call): Promise<object> {
     const { QueueUrl = "", WaitTimeSeconds = 0 } = call.input as sdk.ReceiveMessageRequest;
     const queue = this.#store.getQueue(QueueUrl);
-    if (call.action === "GetQueueAttributes") queue?.processTimers();
     if (call.action !== "ReceiveMessage" || !queue) return this.#run(call);
     const messages = await this.#receive(call);
     if (messages.length > 0 || WaitTimeSeconds === 0) return { Messages: messages };
@@ -35,9 +34,7 @@ export class ModelSqs {
     const run = require(`../../../node_modules/fauxqs/dist/sqs/actions/${name}.js`)[name];
     const headers = { authorization: `Credential=test/20260101/${region}/sqs/aws4_request` };
     try {
-      const output = await run(input, this.#store, { headers });
-      if (action === "CreateQueue") fillFifoBatches(this.#store.getQueue(output.QueueUrl));
-      return output;
+      return await run(input, this.#store, { headers });
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       throw code ? createServiceError(sdk, code, message) : error;
@@ -83,31 +80,4 @@ export class ModelSqs {
     } while (polls.size > 0);
     this.#pollsByQueue.delete(queue);
   }
-}
-
-/**
- * SQS fills a FIFO batch from one group before it turns to the next, and locks the group until the
- * whole batch is gone. fauxqs returns only one message per group.
- */
-function fillFifoBatches(queue: SqsQueue | undefined): void {
-  if (!queue?.isFifo() || Object.hasOwn(queue, "dequeue")) return;
-  const dequeue = queue.dequeue.bind(queue);
-  queue.dequeue = (maxCount, ...options) => {
-    queue.processTimers();
-    // fauxqs reverses the messages of a group that become visible together.
-    for (const messages of queue.fifoMessages.values())
-      messages.sort((a, b) => Number(a.sequenceNumber) - Number(b.sequenceNumber));
-    const batch: ReturnType<typeof dequeue> = [];
-    const locks = new Map<string, number>();
-    while (batch.length < maxCount) {
-      const [next] = dequeue(1, ...options);
-      if (!next) break;
-      batch.push(next);
-      const group = queue.inflightMessages.get(next.ReceiptHandle)?.message.messageGroupId ?? "";
-      locks.set(group, (locks.get(group) ?? 0) + 1);
-      queue.fifoLockedGroups.delete(group);
-    }
-    for (const [group, count] of locks) queue.fifoLockedGroups.set(group, count);
-    return batch;
-  };
 }

@@ -31,7 +31,6 @@ function grouped(all: readonly string[]) {
   return Map.groupBy(all, (body) => body.slice(0, 1));
 }
 
-/** fauxqs returns one message per group in a receive. SQS and the memory fake return several. */
 export function fifoContract(name: string, open: OpenWorld) {
   return describe(`FIFO contract: ${name}`, () => {
     const setUpQueue = async (...all: readonly string[]) => {
@@ -44,7 +43,10 @@ export function fifoContract(name: string, open: OpenWorld) {
     test("C23: blocks only the group that has a message in flight", async () => {
       const { us } = await setUpQueue("1a", "2a", "1b", "1c", "2b");
       const first = await us.backlogReader.receive(orders);
-      expect(bodies(first)).toEqual(expect.arrayContaining(["1a", "2a"]));
+      expect(Object.fromEntries(grouped(bodies(first)))).toEqual({
+        1: ["1a", "1b", "1c"],
+        2: ["2a", "2b"],
+      });
       expect(await us.backlogReader.receive(orders)).toEqual([]);
       const ofTwo = first.filter(({ group }) => group === "2");
       await us.backlogReader.remove(orders, ofTwo);

@@ -367,6 +367,7 @@ describe("the event source of a FIFO queue", () => {
         eventually(async () => [await countMessages(), await countMessages(deadLetters)]).toEqual([
           0, 1,
         ]),
+      { batchSize: 1 },
     );
     expect(bodiesInGroup(events, "2")).toEqual(["2a", "2b", "2b", "2c"]);
     const order = events.flatMap(bodies);

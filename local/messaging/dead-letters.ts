@@ -1,19 +1,18 @@
 import type { SqsSpyMessage } from "fauxqs";
-import { readReason } from "../core/message/dead-letter.ts";
-import { deadLetterAttribute, toTextAttribute } from "../core/message/wire/attributes.ts";
-// fauxqs accepts a store but does not export its class. The package build bundles both.
-import { SqsStore } from "../node_modules/fauxqs/dist/sqs/sqsStore.js";
+import { readReason } from "../../core/message/dead-letter.ts";
+import { deadLetterAttribute, toTextAttribute } from "../../core/message/wire/attributes.ts";
+import type { SqsStore } from "../../node_modules/fauxqs/dist/sqs/sqsStore.js";
 
 /**
- * Creates a store for the SQS emulator (fauxqs) that reports each dead letter. The brokers' logs
- * would miss the messages that SQS moves under a redrive policy.
+ * Makes the SQS emulator (fauxqs) report each dead letter. The brokers' logs would miss
+ * the messages that SQS moves under a redrive policy.
  */
-export function createReportingSqsStore(onDeadLetter: (line: string) => void): SqsStore {
+export function reportDeadLetters(store: SqsStore, onDeadLetter: (line: string) => void): void {
   function addMessage(event: SqsSpyMessage): void {
     const line = describeDeadLetter(event);
     if (line !== undefined) onDeadLetter(line);
   }
-  return Object.assign(new SqsStore(), { spy: { addMessage } });
+  Object.assign(store, { spy: { addMessage } });
 }
 
 function describeDeadLetter({

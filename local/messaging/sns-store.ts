@@ -1,0 +1,85 @@
+// fauxqs accepts a store but does not export its class. The package build bundles both.
+import { SnsError } from "../../node_modules/fauxqs/dist/common/errors.js";
+import { SnsStore } from "../../node_modules/fauxqs/dist/sns/snsStore.js";
+
+interface Publication {
+  readonly topicArn: string;
+  readonly messageAttributes: Readonly<
+    Record<string, { readonly DataType: string; readonly StringValue?: string }>
+  >;
+}
+
+const matchesNothing = { $or: [] };
+const defaultMessageBytes = 256 * 1024;
+/** Applies to FIFO topics, and to topics that accept more than the default message size. */
+const maxSubscriptions = 100;
+const maxFilterPolicies = 200;
+
+/**
+ * The topics of the SNS emulator (fauxqs), with two rules of SNS that it lacks:
+ * - A topic has quotas for its subscriptions and their filter policies.
+ * - A subscription that filters on attributes does not receive a message if any String attribute
+ *   contains a quote, backslash or control character.
+ */
+export class LocalSnsStore extends SnsStore {
+  constructor() {
+    super();
+    // fauxqs calls the spy for each message, synchronously before it evaluates the filter policies.
+    Object.assign(this, {
+      spy: { addMessage: (message: Publication) => preparePolicies(this, message) },
+    });
+  }
+
+  override subscribe(
+    topicArn: string,
+    protocol: string,
+    endpoint: string,
+    attributes?: Record<string, string>,
+  ): ReturnType<SnsStore["subscribe"]> {
+    checkQuotas(this, topicArn, endpoint, attributes?.FilterPolicy !== undefined);
+    return super.subscribe(topicArn, protocol, endpoint, attributes);
+  }
+}
+
+function checkQuotas(
+  store: SnsStore,
+  topicArn: string,
+  endpoint: string,
+  hasFilter: boolean,
+): void {
+  const { attributes = {}, subscriptionArns = [] } = store.getTopic(topicArn) ?? {};
+  const subscriptions = subscriptionArns.flatMap((arn) => store.getSubscription(arn) ?? []);
+  if (subscriptions.some((subscription) => subscription.endpoint === endpoint)) return;
+  const isLimited =
+    attributes.FifoTopic === "true" || Number(attributes.MaximumMessageSize) > defaultMessageBytes;
+  if (isLimited && subscriptions.length >= maxSubscriptions) {
+    const message = `The topic has reached its quota of ${maxSubscriptions} subscriptions.`;
+    throw new SnsError("SubscriptionLimitExceeded", message, 403);
+  }
+  const filtered = subscriptions.filter((subscription) => subscription.attributes.FilterPolicy);
+  if (hasFilter && filtered.length >= maxFilterPolicies) {
+    const message = `The topic has reached its quota of ${maxFilterPolicies} filter policies.`;
+    throw new SnsError("FilterPolicyLimitExceeded", message, 403);
+  }
+}
+
+/** Replaces only the parsed copy of each policy, so GetSubscriptionAttributes is unaffected. */
+function preparePolicies(store: SnsStore, { topicArn, messageAttributes }: Publication): void {
+  const isWithheld = Object.values(messageAttributes).some(({ DataType, StringValue = "" }) =>
+    breaksFiltering(DataType, StringValue),
+  );
+  for (const arn of store.getTopic(topicArn)?.subscriptionArns ?? []) {
+    const subscription = store.getSubscription(arn);
+    if (!subscription?.attributes.FilterPolicy) continue;
+    const { FilterPolicy, FilterPolicyScope } = subscription.attributes;
+    const policy = JSON.parse(FilterPolicy);
+    const filtersOnAttributes =
+      FilterPolicyScope !== "MessageBody" && Object.keys(policy).length > 0;
+    subscription.parsedFilterPolicy = isWithheld && filtersOnAttributes ? matchesNothing : policy;
+  }
+}
+
+function breaksFiltering(type: string, value: string): boolean {
+  if (!type.startsWith("String") || type === "String.Array") return false;
+  return [...value].some((character) => character === '"' || character === "\\" || character < " ");
+}

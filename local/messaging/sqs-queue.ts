@@ -1,0 +1,105 @@
+// fauxqs accepts a store but does not export its classes. The package build bundles both.
+import { SqsQueue } from "../../node_modules/fauxqs/dist/sqs/sqsStore.js";
+import type { ReceivedMessage, SqsMessage } from "../../node_modules/fauxqs/dist/sqs/sqsTypes.js";
+import { findFairQueueGroup } from "./fair-queues.ts";
+
+type DequeueOptions = [
+  visibilityTimeoutSeconds?: number,
+  findDeadLetterQueue?: (arn: string) => SqsQueue | undefined,
+];
+
+/** A queue of the SQS emulator (fauxqs), with the rules of SQS that the emulator lacks. */
+export class LocalSqsQueue extends SqsQueue {
+  /** Has no initial value, because the store gives an existing queue this class. */
+  declare private isFillingBatch?: boolean;
+
+  /** fauxqs ends delays and visibility timeouts only during a receive, so its counts go stale. */
+  override getAllAttributes(requested: string[]): Record<string, string> {
+    this.processTimers();
+    return super.getAllAttributes(requested);
+  }
+
+  /** `enqueue` deduplicates instead, because fauxqs does not pass the group to this method. */
+  override checkDeduplication(): ReturnType<SqsQueue["checkDeduplication"]> {
+    return { isDuplicate: false };
+  }
+
+  override recordDeduplication(): void {}
+
+  override enqueue(message: SqsMessage): void {
+    if (this.isFifo()) {
+      this.enqueueFifo(message);
+      return;
+    }
+    const group = findFairQueueGroup(message);
+    if (group !== undefined) message.messageGroupId = group;
+    super.enqueue(message);
+  }
+
+  /**
+   * SQS fills a FIFO batch from one group before it turns to the next, and locks the group until
+   * the whole batch is gone. fauxqs returns only one message per group.
+   */
+  override dequeue(maxCount: number, ...options: DequeueOptions): ReceivedMessage[] {
+    if (!this.isFifo()) return super.dequeue(maxCount, ...options);
+    this.processTimers();
+    this.restoreGroupOrder();
+    const batch: ReceivedMessage[] = [];
+    const countsByGroup = new Map<string, number>();
+    this.isFillingBatch = true;
+    while (batch.length < maxCount) {
+      const [next] = super.dequeue(1, ...options);
+      if (!next) break;
+      batch.push(next);
+      const group = this.inflightMessages.get(next.ReceiptHandle)?.message.messageGroupId ?? "";
+      countsByGroup.set(group, (countsByGroup.get(group) ?? 0) + 1);
+      this.fifoLockedGroups.delete(group);
+    }
+    this.isFillingBatch = false;
+    for (const [group, count] of countsByGroup) {
+      this.fifoLockedGroups.set(group, count);
+      this.moveGroupLast(group);
+    }
+    return batch;
+  }
+
+  /** With a visibility timeout of zero, a message would otherwise rejoin its own batch. */
+  override processTimers(): void {
+    if (!this.isFillingBatch) super.processTimers();
+  }
+
+  private enqueueFifo(message: SqsMessage): void {
+    const isDeadLetter = message.approximateReceiveCount > 0;
+    if (isDeadLetter) {
+      super.enqueue({ ...message, sequenceNumber: this.nextSequenceNumber() });
+      return;
+    }
+    const scope = this.attributes.DeduplicationScope === "messageGroup" && message.messageGroupId;
+    const key = JSON.stringify([scope, message.messageDeduplicationId]);
+    const original = this.deduplicationCache.get(key);
+    if (original) {
+      // fauxqs builds its response from the message, and SQS answers with the original's ids.
+      Object.assign(message, original);
+      return;
+    }
+    message.sequenceNumber ??= this.nextSequenceNumber();
+    super.recordDeduplication(key, message.messageId, message.sequenceNumber);
+    super.enqueue(message);
+  }
+
+  /** fauxqs puts each returned message at the head of its group, which reverses a batch. */
+  private restoreGroupOrder(): void {
+    for (const messages of this.fifoMessages.values()) {
+      if (messages[0]?.approximateReceiveCount)
+        messages.sort((a, b) => Number(a.sequenceNumber) - Number(b.sequenceNumber));
+    }
+  }
+
+  /** fauxqs serves groups in the order of its map, so a long group would starve the others. */
+  private moveGroupLast(group: string): void {
+    const messages = this.fifoMessages.get(group);
+    if (!messages) return;
+    this.fifoMessages.delete(group);
+    this.fifoMessages.set(group, messages);
+  }
+}
