@@ -10,12 +10,13 @@ import {
   type Failure,
 } from "./errors.ts";
 import type { AmqpLogin, BrokerAddress } from "./options.ts";
-import { flushFrames, stopHeartbeats } from "./rhea-internals.ts";
+import { disableIdleTimeout, flushFrames, stopHeartbeats } from "./rhea-internals.ts";
 
 const heartbeatIntervalMs = 20_000;
 const maxSilenceMs = 30_000;
+const livenessTimeoutMs = 10_000;
 const closeTimeoutMs = 5_000;
-/** Deliveries from the oldest unsettled one to the newest. rhea allocates them on demand. */
+/** Sent deliveries from the oldest unsettled one to the newest. rhea allocates them on demand. */
 const sessionCapacity = 65_536;
 /** AMQP limits traffic in frames, so small frames let a source limit it in bytes. */
 export const maxIncomingFrameBytes = 8_192;
@@ -29,6 +30,8 @@ interface Settings {
 /** One connection to a broker. Any failure of a link or session ends it. It never reconnects. */
 export class AmqpConnection {
   readonly url: string;
+  readonly #broker: BrokerAddress;
+  readonly #settings: Settings;
   readonly #socket: Socket;
   readonly #connection: Connection;
   readonly #socketClosed: Promise<void>;
@@ -36,10 +39,14 @@ export class AmqpConnection {
   #endedBy: Error | undefined;
   #wasOpen = false;
   #isClosing = false;
+  #mayBeBlocked: (() => boolean) | undefined;
 
-  constructor(broker: BrokerAddress, { login, tls, containerId }: Settings) {
+  constructor(broker: BrokerAddress, settings: Settings) {
     const { host, port } = broker;
+    const { login, tls, containerId } = settings;
     this.url = broker.url;
+    this.#broker = broker;
+    this.#settings = settings;
     this.#socket = openSocket(broker, tls);
     this.#connection = rhea.create_container({ id: containerId }).connect({
       host,
@@ -67,6 +74,10 @@ export class AmqpConnection {
 
   get isClassic(): boolean {
     return this.#connection.properties?.product === "ActiveMQ";
+  }
+
+  get isRabbitMq(): boolean {
+    return this.#connection.properties?.product === "RabbitMQ";
   }
 
   async open(): Promise<void> {
@@ -119,6 +130,11 @@ export class AmqpConnection {
     });
   }
 
+  /** While `mayBeBlocked`, a silent broker counts as alive if it accepts a second connection. */
+  tolerateSilenceWhile(mayBeBlocked: () => boolean): void {
+    this.#mayBeBlocked = mayBeBlocked;
+  }
+
   throwIfEnded(): void {
     if (this.#endedBy) throw this.#endedBy;
   }
@@ -167,8 +183,11 @@ export class AmqpConnection {
 
   /** rhea's own idle timer misses a broker that falls silent in the middle of a frame. */
   #watchSocket(): Promise<void> {
-    const silence = setTimeout(() => {
-      this.fail(`The broker sent no heartbeat for ${maxSilenceMs / 1000} seconds.`);
+    disableIdleTimeout(this.#connection);
+    const silence = setTimeout(async () => {
+      const isAlive = this.#mayBeBlocked?.() && (await this.#acceptsSecondConnection());
+      if (isAlive && !this.#endedBy) silence.refresh();
+      else this.fail(`The broker sent no heartbeat for ${maxSilenceMs / 1000} seconds.`);
     }, maxSilenceMs);
     this.#socket.on("data", () => silence.refresh());
     return new Promise((resolve) => {
@@ -179,6 +198,22 @@ export class AmqpConnection {
         resolve();
       });
     });
+  }
+
+  async #acceptsSecondConnection(): Promise<boolean> {
+    // Classic admits one connection per container id.
+    const containerId = `${this.#settings.containerId}-check`;
+    const second = new AmqpConnection(this.#broker, { ...this.#settings, containerId });
+    const timer = setTimeout(() => second.fail("The broker did not answer."), livenessTimeoutMs);
+    try {
+      await second.open();
+      return true;
+    } catch {
+      return false;
+    } finally {
+      clearTimeout(timer);
+      void second.close();
+    }
   }
 
   #report(failure: Failure = { message: "The broker closed the connection" }): void {

@@ -146,9 +146,24 @@ export function limitIncomingFrames(
   interceptFrames(session, "on_transfer", () => session.connection._register());
 }
 
+/**
+ * Stops rhea from listing the session's received deliveries. It frees that list only from its oldest
+ * entry, so one unacknowledged message would in time close the session's window. rhea reads the list
+ * only to pass on the broker's own settlements, which a source does not use.
+ */
+export function forgetIncomingDeliveries(session: Session): void {
+  const { incoming } = session as unknown as { incoming: { deliveries: { push(): void } } };
+  incoming.deliveries.push = () => {};
+}
+
 /** Writes the frames that rhea would write on the next tick. */
 export function flushFrames(connection: Connection): void {
   connection._process();
+}
+
+/** rhea then asks the broker for heartbeats but does not disconnect when they are missing. */
+export function disableIdleTimeout(connection: Connection): void {
+  connection.idle = () => {};
 }
 
 /** rhea keeps its heartbeat timers running after a socket is destroyed. */

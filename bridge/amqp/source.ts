@@ -11,7 +11,11 @@ import { decodeMessage } from "./codec/decode.ts";
 import { type AmqpConnection, maxIncomingFrameBytes } from "./connection.ts";
 import type { DeadLetterQueue } from "./dead-letters.ts";
 import { AmqpConnectionError } from "./errors.ts";
-import { limitIncomingFrames, receiveUndecoded } from "./rhea-internals.ts";
+import {
+  forgetIncomingDeliveries,
+  limitIncomingFrames,
+  receiveUndecoded,
+} from "./rhea-internals.ts";
 import { TransactedAcknowledger } from "./transactions.ts";
 
 const longPollMs = 1_000;
@@ -31,6 +35,7 @@ export async function openSource(
 ): Promise<SourceConnection<AmqpDelivery>> {
   const session = connection.openSession();
   receiveUndecoded(session);
+  forgetIncomingDeliveries(session);
   const receiver = await attachReceiver(connection, session, destination, context);
   const transactions =
     context.qualityOfServiceMode === "AT_MOST_ONCE"

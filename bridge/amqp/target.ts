@@ -11,6 +11,12 @@ import { TimedSends } from "./timed-sends.ts";
 /** How long a broker must keep rejecting a message without a known cause before it is given up. */
 const unexplainedRejectionMs = 10_000;
 
+/** RabbitMQ gives no reason when a queue rejects a message, and the message is never the cause. */
+const rabbitMqQueueFull: TargetResult = {
+  status: "full",
+  detail: "RabbitMQ rejected the message, as it does for a queue at its length limit.",
+};
+
 export async function openTarget(
   connection: AmqpConnection,
   destination: Destination,
@@ -71,6 +77,8 @@ class AmqpTarget implements TargetConnection {
       const unanswered = [...this.#pending.values()].map(({ fingerprint }) => fingerprint);
       if (result?.status === "rejected") quarantine.recordDisconnect(unanswered, result);
     });
+    // The thread that a full Classic blocks is also the one that sends heartbeats.
+    if (connection.isClassic) connection.tolerateSilenceWhile(() => this.#pending.size > 0);
     this.#onOutcome("accepted", () => ({ status: "accepted" }));
     this.#onOutcome("rejected", (id, error) => classifyRejection(error) ?? this.#retry(id, error));
     this.#onOutcome("released", () => ({ status: "full", detail: "The broker released it." }));
@@ -92,7 +100,7 @@ class AmqpTarget implements TargetConnection {
 
   /**
    * A full Artemis withholds credit, but a full Classic just delays its answer. Any unanswered send
-   * therefore counts as blocked, and missing heartbeats reveal a dead broker.
+   * therefore counts as blocked, and the connection detects a dead broker.
    */
   isBlocked(): boolean {
     return this.#activeSends > 0;
@@ -174,6 +182,7 @@ class AmqpTarget implements TargetConnection {
 
   /** A broker that is shutting down rejects good messages too, but then it disconnects. */
   #retry(id: string, error: Failure): TargetResult {
+    if (this.#connection.isRabbitMq && !error.condition) return rabbitMqQueueFull;
     const detail = describeFailure(error);
     const firstRejectedAt = this.#firstRejectedAt.get(id) ?? performance.now();
     this.#firstRejectedAt.set(id, firstRejectedAt);

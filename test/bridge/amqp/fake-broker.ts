@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
-import rhea, { type Container, type ReceiverOptions } from "rhea";
+import rhea, { type ConnectionOptions, type Container, type ReceiverOptions } from "rhea";
 import { onTestFinished } from "vitest";
 
 export const fakeLogin = { username: "bridge", password: "fake-password" };
@@ -10,10 +10,14 @@ export interface FakeBroker {
   /** Emits rhea's events, such as `message` and `sendable`. The test supplies the behaviour. */
   readonly events: Container;
   dropConnections(): void;
+  /** Stops accepting connections, and leaves the open ones alone. */
+  stopListening(): void;
 }
 
 /** Listens on loopback until the current test ends. It accepts `fakeLogin` and every link. */
-export async function startFakeBroker(options: ReceiverOptions = {}): Promise<FakeBroker> {
+export async function startFakeBroker(
+  options: ReceiverOptions & Pick<ConnectionOptions, "properties" | "session_buffer_size"> = {},
+): Promise<FakeBroker> {
   const events = rhea.create_container({ autoaccept: false, ...options });
   events.sasl_server_mechanisms.enable_plain(
     (username: string, password: string) =>
@@ -23,7 +27,7 @@ export async function startFakeBroker(options: ReceiverOptions = {}): Promise<Fa
   events.on("receiver_open", ({ receiver }) => receiver.set_target(receiver.target));
   for (const event of ["disconnected", "connection_error", "error"]) events.on(event, () => {});
 
-  const server = events.listen({ host: "127.0.0.1", port: 0 });
+  const server = events.listen({ host: "127.0.0.1", port: 0, ...options });
   const sockets: Socket[] = [];
   server.on("connection", (socket: Socket) => sockets.push(socket));
   await once(server, "listening");
@@ -35,5 +39,5 @@ export async function startFakeBroker(options: ReceiverOptions = {}): Promise<Fa
     server.close();
   });
   const url = `amqp://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { url, events, dropConnections };
+  return { url, events, dropConnections, stopListening: () => void server.close() };
 }
