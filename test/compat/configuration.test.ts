@@ -1,18 +1,26 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Network } from "../../infra/index.ts";
+import { releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readEveryKey } from "./support/configuration.ts";
 import { readFixture } from "./support/fixtures.ts";
+import { laterKeys } from "./support/later-keys.ts";
 
-const { warnings, ...released } = readFixture<Network>("configuration");
+describe.each([
+  { version: "0.1", fixture: "configuration", input: undefined },
+  { version: "0.2", fixture: "configuration", input: undefined },
+  { version: "0.2", fixture: "later-configuration", input: laterKeys },
+] as const)("$fixture of $version", ({ version, fixture, input }) => {
+  const { warnings, ...released } = readFixture<Network>(releases[version], fixture);
 
-test("every released configuration key has the same effect", async () => {
-  expect(await readEveryKey(currentCheckout)).toMatchObject(released);
-});
+  test("every key has the same effect", async () => {
+    expect(await readEveryKey(currentCheckout, input)).toMatchObject(released);
+  });
 
-test("every released warning keeps its id and fields", async () => {
-  const current = await readEveryKey(currentCheckout);
-  for (const warning of warnings) {
-    expect(current.warnings).toContainEqual(expect.objectContaining(warning));
-  }
+  test("every warning keeps its id and fields", async () => {
+    const current = await readEveryKey(currentCheckout, input);
+    for (const warning of warnings) {
+      expect(current.warnings).toContainEqual(expect.objectContaining(warning));
+    }
+  });
 });

@@ -1,20 +1,71 @@
-import { resolve } from "node:path";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { extractRelease, releases } from "../support/release.ts";
+import { readCommands } from "./support/commands.ts";
 import { readEveryKey } from "./support/configuration.ts";
 import { writeFixture } from "./support/fixtures.ts";
+import { laterKeys } from "./support/later-keys.ts";
+import { readMetricNames } from "./support/metric-names.ts";
+import { readPublicTypes } from "./support/public-types.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
 import { synthesiseResources } from "./support/resources.ts";
+import { readStoredTypes } from "./support/stored-types.ts";
 import { runWriteScenario } from "./support/write-scenario.ts";
 
-const [path] = process.argv.slice(2);
-if (path === undefined) {
-  process.stderr.write("Usage: node test/compat/generate.entry.ts RELEASE_CHECKOUT\n");
+/** Runs the code in `checkout`, and returns fixtures by name. */
+type Generator = (checkout: string) => Promise<Record<string, unknown>>;
+
+const generatorsByCommit: Record<string, Record<string, Generator>> = {
+  [releases["0.1"]]: { names: generateFirstNames, state: generateState },
+  [releases["0.2"]]: { names: generateLaterNames },
+};
+
+const [commit = "", part = ""] = process.argv.slice(2);
+const generate = generatorsByCommit[commit]?.[part];
+if (!generate) {
+  const choices = Object.entries(generatorsByCommit).map(
+    ([known, parts]) => `  ${known} ${Object.keys(parts).join("|")}\n`,
+  );
+  process.stderr.write(
+    `Usage: node test/compat/generate.entry.ts COMMIT PART\n${choices.join("")}`,
+  );
   process.exit(2);
 }
-const checkout = resolve(path);
-writeFixture("resources", await synthesiseResources(checkout));
-writeFixture("configuration", await readEveryKey(checkout));
-const { snapshot, formats, events } = await runWriteScenario(checkout);
-writeFixture("stored-state", snapshot);
-writeFixture("written-formats", formats);
-writeFixture("control-events", events);
-writeFixture("received-messages", await runReadScenario(checkout, snapshot));
+const folder = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
+try {
+  extractRelease(commit, folder);
+  for (const [name, content] of Object.entries(await generate(folder)))
+    writeFixture(commit, name, content);
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+async function generateFirstNames(checkout: string): ReturnType<Generator> {
+  return {
+    resources: await synthesiseResources(checkout, { withLaterKeys: false }),
+    configuration: await readEveryKey(checkout),
+  };
+}
+
+async function generateLaterNames(checkout: string): ReturnType<Generator> {
+  return {
+    resources: await synthesiseResources(checkout, { withLaterKeys: true }),
+    configuration: await readEveryKey(checkout),
+    "later-configuration": await readEveryKey(checkout, laterKeys),
+    "public-types": await readPublicTypes(checkout),
+    commands: await readCommands(checkout),
+    "stored-types": readStoredTypes(checkout),
+    "metric-names": await readMetricNames(checkout),
+  };
+}
+
+async function generateState(checkout: string): ReturnType<Generator> {
+  const { snapshot, formats, events } = await runWriteScenario(checkout);
+  return {
+    "stored-state": snapshot,
+    "written-formats": formats,
+    "control-events": events,
+    "received-messages": await runReadScenario(checkout, snapshot),
+  };
+}

@@ -1,4 +1,5 @@
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
+import { releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { type ResourcesByStack, synthesiseResources } from "./support/resources.ts";
@@ -6,12 +7,14 @@ import { type ResourcesByStack, synthesiseResources } from "./support/resources.
 let current: ResourcesByStack;
 
 beforeAll(async () => {
-  current = await synthesiseResources(currentCheckout);
+  current = await synthesiseResources(currentCheckout, { withLaterKeys: true });
 });
 
-test.each(Object.entries(readFixture<ResourcesByStack>("resources")))(
-  "stack %s keeps its logical ids, physical names, tags and environment",
-  (stackName, released) => {
-    expect(current[stackName]).toMatchObject(released);
-  },
-);
+describe.each(Object.entries(releases))("since %s", (_version, commit) => {
+  test.each(Object.entries(readFixture<ResourcesByStack>(commit, "resources")))(
+    "stack %s keeps its logical ids, physical names, tags and environment",
+    (stackName, released) => {
+      expect(current[stackName]).toMatchObject(released);
+    },
+  );
+});

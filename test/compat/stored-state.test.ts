@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
+import { releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { resourceArn, toLambdaRecord } from "./support/queues.ts";
@@ -7,7 +8,8 @@ import { restoreSnapshot, type Snapshot } from "./support/snapshot.ts";
 import { SteppedNetwork } from "./support/stepped-network.ts";
 import { configuration, runWriteScenario, type WriteResult } from "./support/write-scenario.ts";
 
-const snapshot = readFixture<Snapshot>("stored-state");
+const release = releases["0.1"];
+const snapshot = readFixture<Snapshot>(release, "stored-state");
 const published = ["client publish", "not yet dispatched", "partly delivered", "plain publish"];
 
 /** What the write scenario sent to each consumer. */
@@ -43,7 +45,7 @@ const expectedBodies = {
 };
 
 describe("reading state that the release stored", () => {
-  const released = readFixture<ReadResult>("received-messages");
+  const released = readFixture<ReadResult>(release, "received-messages");
   let current: ReadResult;
   beforeAll(async () => {
     current = await runReadScenario(currentCheckout, snapshot);
@@ -76,6 +78,7 @@ describe("reading state that the release stored", () => {
     await SteppedNetwork.run(options, async (network) => {
       await restoreSnapshot(network, snapshot);
       for (const [index, { broker, event }] of readFixture<WriteResult["events"]>(
+        release,
         "control-events",
       ).entries()) {
         const eventId = `event-${index}`;
@@ -95,7 +98,7 @@ describe("reading state that the release stored", () => {
 });
 
 describe("writing the formats of the release", () => {
-  const released = readFixture<WriteResult["formats"]>("written-formats");
+  const released = readFixture<WriteResult["formats"]>(release, "written-formats");
   let current: WriteResult["formats"];
   beforeAll(async () => {
     current = (await runWriteScenario(currentCheckout)).formats;

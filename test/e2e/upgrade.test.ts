@@ -16,9 +16,11 @@ import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { startTraffic } from "../support/e2e/traffic.ts";
 import { shortenVisibility } from "../support/e2e/visibility.ts";
-import { extractRelease, hasHistory, release } from "../support/release.ts";
+import { extractRelease, hasCommit, releases } from "../support/release.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
+const release = releases["0.1"];
+const hasHistory = hasCommit(release);
 const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
 const polling = { timeout: 150_000, interval: 250 };
 
@@ -94,7 +96,7 @@ test("upgrading one region at a time under traffic loses no message", async (con
 /** Deploys the released version, and returns the cloud assembly of the current one. */
 async function deployRelease(cloud: Cloud): Promise<string> {
   const checkout = realpathSync(scratchFolder());
-  extractRelease(checkout);
+  extractRelease(release, checkout);
   const [released] = await Promise.all([
     cloud.synthesise(before, checkout),
     cloud.bootstrap(Object.values(regions)),

@@ -18,8 +18,10 @@ import {
 } from "../compat/support/queues.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "../compat/support/snapshot.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
-import { extractRelease, hasHistory, release } from "../support/release.ts";
+import { extractRelease, hasCommit, releases } from "../support/release.ts";
 
+const release = releases["0.1"];
+const hasHistory = hasCommit(release);
 const releasedCheckout = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
 
 const peerOf = { us: "eu", eu: "us" } as const;
@@ -32,7 +34,7 @@ const configuration: NetworkInput = {
 };
 
 beforeAll(() => {
-  if (hasHistory) extractRelease(releasedCheckout);
+  if (hasHistory) extractRelease(release, releasedCheckout);
 });
 
 afterAll(() => rmSync(releasedCheckout, { recursive: true }));

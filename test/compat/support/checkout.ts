@@ -2,21 +2,27 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-/** The modules that these tests may load. Their paths are the same in every version. */
-interface PublicModules {
+/** The modules that these tests may load. Their paths are the same in each version that has them. */
+interface KnownModules {
+  "admin/index.ts": typeof import("../../../admin/index.ts");
+  "cli/program.ts": typeof import("../../../cli/program.ts");
   "client/index.ts": typeof import("../../../client/index.ts");
+  "functions/telemetry/bridge.ts": typeof import("../../../functions/telemetry/bridge.ts");
+  "functions/telemetry/broker.ts": typeof import("../../../functions/telemetry/broker.ts");
+  "functions/telemetry/poller.ts": typeof import("../../../functions/telemetry/poller.ts");
   "infra/index.ts": typeof import("../../../infra/index.ts");
   "local/network.ts": typeof import("../../../local/network.ts");
   "local/runtime.ts": typeof import("../../../local/runtime.ts");
+  "scripts/package/layout.ts": typeof import("../../../scripts/package/layout.ts");
 }
 
 /** The root of this repository. The generator passes the root of the release instead. */
 export const currentCheckout = join(import.meta.dirname, "../../..");
 
-export function importFrom<Path extends keyof PublicModules>(
+export function importFrom<Path extends keyof KnownModules>(
   checkout: string,
   path: Path,
-): Promise<PublicModules[Path]> {
+): Promise<KnownModules[Path]> {
   return import(pathToFileURL(join(checkout, path)).href);
 }
 

@@ -29,7 +29,7 @@ const ignoredKeys = {
   checkDuplicateMessagesOnDuplex: true,
 };
 
-/** Sets every released key and causes every released warning. */
+/** Sets every key of 0.1 and causes each of its warnings. */
 const everyKey: NetworkInput = {
   $schema: "network.schema.json",
   network: "keys",
@@ -162,7 +162,7 @@ const everyKey: NetworkInput = {
   ],
 };
 
-export async function readEveryKey(checkout: string): Promise<Network> {
+export async function readEveryKey(checkout: string, input = everyKey): Promise<Network> {
   const { defineNetwork, readNetwork } = await importFrom(checkout, "infra/index.ts");
-  return readNetwork(defineNetwork(everyKey));
+  return readNetwork(defineNetwork(input));
 }

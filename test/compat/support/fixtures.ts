@@ -1,14 +1,34 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { releases } from "../../support/release.ts";
 
-export function readFixture<Content>(name: string): Content {
-  return JSON.parse(readFileSync(fixturePath(name), "utf8"));
+/** A value whose JSON is at most this long is written on one line. */
+const maxInlineLength = 800;
+
+export function readFixture<Content>(commit: string, name: string): Content {
+  return JSON.parse(readFileSync(fixturePath(commit, name), "utf8"));
 }
 
-export function writeFixture(name: string, content: unknown): void {
-  writeFileSync(fixturePath(name), `${JSON.stringify(content, null, 1)}\n`);
+export function writeFixture(commit: string, name: string, content: unknown): void {
+  const path = fixturePath(commit, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, `${formatJson(JSON.parse(JSON.stringify(content)), "")}\n`);
 }
 
-function fixturePath(name: string): string {
-  return join(import.meta.dirname, "../fixtures", `${name}.json`);
+/** The fixtures of 0.1 are in `fixtures` itself. Each later commit has a folder there. */
+function fixturePath(commit: string, name: string): string {
+  const folder = commit === releases["0.1"] ? "" : commit;
+  return join(import.meta.dirname, "../fixtures", folder, `${name}.json`);
+}
+
+function formatJson(value: unknown, indent: string): string {
+  const inline = JSON.stringify(value);
+  if (inline.length <= maxInlineLength || typeof value !== "object" || !value) return inline;
+  const isArray = Array.isArray(value);
+  const lines = Object.entries(value).map(([key, item]) => {
+    const label = isArray ? "" : `${JSON.stringify(key)}: `;
+    return `${indent} ${label}${formatJson(item, `${indent} `)}`;
+  });
+  const [open, close] = isArray ? "[]" : "{}";
+  return `${open}\n${lines.join(",\n")}\n${indent}${close}`;
 }

@@ -1,6 +1,8 @@
 import type { App } from "aws-cdk-lib";
+import type { ITable } from "aws-cdk-lib/aws-dynamodb";
 import type { NetworkInput } from "../../../infra/index.ts";
 import { importFrom, requireCdk } from "./checkout.ts";
+import { laterKeys } from "./later-keys.ts";
 import { synthesiseApp } from "./stacks.ts";
 
 /** Stack name to logical id to the properties that identify the resource. */
@@ -14,7 +16,7 @@ interface Resource {
   };
 }
 
-/** Changing one of these replaces the resource or orphans its data. */
+/** Changing one of these replaces the resource, orphans its data or silences an alarm. */
 const identifyingProperties = [
   "QueueName",
   "TopicName",
@@ -29,6 +31,10 @@ const identifyingProperties = [
   "KeySchema",
   "TimeToLiveSpecification",
   "EventSourceArn",
+  "DashboardName",
+  "ManagedPolicyName",
+  "Namespace",
+  "MetricName",
 ];
 
 const network: NetworkInput = {
@@ -82,11 +88,16 @@ const network: NetworkInput = {
 };
 
 /** Synthesises an app that uses every construct, and returns what identifies its resources. */
-export async function synthesiseResources(checkout: string): Promise<ResourcesByStack> {
+export async function synthesiseResources(
+  checkout: string,
+  { withLaterKeys }: { readonly withLaterKeys: boolean },
+): Promise<ResourcesByStack> {
   const stacks: ResourcesByStack = {};
-  for (const { name, template } of await synthesiseApp(checkout, (app) =>
-    addStacks(checkout, app),
-  )) {
+  const synthesised = await synthesiseApp(checkout, async (app) => {
+    await addStacks(checkout, app);
+    if (withLaterKeys) await addLaterStacks(checkout, app);
+  });
+  for (const { name, template } of synthesised) {
     const resources = Object.entries<Resource>(template.Resources);
     stacks[name] = Object.fromEntries(
       resources.map(([logicalId, resource]) => [logicalId, identifyResource(resource)]),
@@ -116,6 +127,29 @@ async function addStacks(checkout: string, app: App): Promise<void> {
     source: new sns.Topic(stack, "Source"),
     target: new sqs.Queue(stack, "Target"),
     qualityOfServiceMode: "ONCE_AND_ONLY_ONCE",
+  });
+}
+
+async function addLaterStacks(checkout: string, app: App): Promise<void> {
+  const { Stack, aws_sns: sns, aws_sqs: sqs } = requireCdk(checkout);
+  const infra = await importFrom(checkout, "infra/index.ts");
+  infra.buildNetwork(app, infra.readNetwork(laterKeys));
+  const stack = new Stack(app, "LaterApplication", {
+    env: { region: "us-east-1", account: "111111111111" },
+  });
+  const target = new sqs.Queue(stack, "Target");
+  const common = { target, qualityOfServiceMode: "DUPLICATES_OK", alarmAfterSeconds: 300 } as const;
+  new infra.JmsBridge(stack, "Selected", {
+    ...common,
+    name: "selected",
+    source: new sns.Topic(stack, "Source"),
+    selector: "size > 1",
+    routeTable: new infra.AuditTable(stack, "Routes") as ITable,
+  });
+  new infra.JmsBridge(stack, "Polling", {
+    ...common,
+    name: "polling",
+    source: { amqp: { url: "amqps://example.invalid", destination: "queue://orders" } },
   });
 }
 

@@ -1,0 +1,38 @@
+import { beforeAll, describe, expect, test } from "vitest";
+import { releases } from "../support/release.ts";
+import { currentCheckout } from "./support/checkout.ts";
+import { readCommands } from "./support/commands.ts";
+import { readFixture } from "./support/fixtures.ts";
+import { type PublicTypes, readPublicTypes } from "./support/public-types.ts";
+import { listRemoved, type Surface } from "./support/surface.ts";
+
+describe("types", () => {
+  const released = readFixture<PublicTypes>(releases["0.2"], "public-types");
+  let current: PublicTypes;
+  beforeAll(async () => {
+    current = await readPublicTypes(currentCheckout, released);
+  });
+
+  test.each(Object.entries(released.exports))(
+    "%s keeps its exports, with their members and types",
+    (entry, surface) => {
+      expect(listRemoved(surface, current.exports[entry])).toEqual([]);
+    },
+  );
+
+  test.each(Object.entries(released.json))("--json keeps its shape for %s", (commands, surface) => {
+    expect(listRemoved(surface, current.json[commands])).toEqual([]);
+  });
+});
+
+describe("commands", () => {
+  const released = readFixture<Record<string, Surface>>(releases["0.2"], "commands");
+  let current: Record<string, Surface>;
+  beforeAll(async () => {
+    current = await readCommands(currentCheckout);
+  });
+
+  test.each(Object.entries(released))("%s keeps its arguments and flags", (command, surface) => {
+    expect(listRemoved(surface, current[command])).toEqual([]);
+  });
+});

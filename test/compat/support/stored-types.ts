@@ -1,0 +1,37 @@
+import type { Surface } from "./surface.ts";
+import { TypeReader } from "./type-reader.ts";
+
+/** The type that defines each stored or logged format. Update an entry when its type moves. */
+const definitions = {
+  "broker configuration": ["core/config/broker-config.ts", "BrokerConfig"],
+  "state table rows": ["core/model/records.ts", "StateRecords"],
+  "control events": ["core/model/events.ts", "ControlEvent"],
+  "drain requests": ["core/model/events.ts", "DrainRequest"],
+  "message headers": ["core/message/wire/header.ts", "Header"],
+  "dead letters": ["core/message/dead-letter.ts", "DeadLetterReason"],
+  "claim plans": ["core/routing/plan.ts", "Plan"],
+  "bridge state": ["core/jms-bridge/management/record.ts", "BridgeRecord"],
+  "bridge counters": ["core/jms-bridge/state.ts", "BridgeCounters"],
+  "dispatch logs": ["core/broker/dispatch/intake/steps.ts", "Step"],
+  "bridge logs": ["core/jms-bridge/outcome.ts", "TransferOutcome"],
+  "bridge retry logs": ["core/jms-bridge/retry.ts", "RetryResult"],
+} as const;
+
+/** Describes every field and value that a format can have, however rarely it is written. */
+export function readStoredTypes(checkout: string): Record<string, Surface> {
+  const files = Object.values(definitions).map(([file]) => file);
+  return TypeReader.run(checkout, files, (reader) => {
+    const symbols = Object.entries(definitions).map(([format, [file, name]]) => {
+      const symbol = reader.listExports(file).get(name);
+      if (!symbol) throw new Error(`${file} does not export ${name}. Update \`definitions\`.`);
+      reader.nameType(format, symbol);
+      return { format, symbol };
+    });
+    const formats: Record<string, Surface> = {};
+    for (const { format, symbol } of symbols) {
+      formats[format] = {};
+      reader.describeType(formats[format], "", symbol);
+    }
+    return formats;
+  });
+}
