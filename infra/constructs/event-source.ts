@@ -4,20 +4,22 @@ import type { Construct } from "constructs";
 export interface QueueEventSourceProps {
   readonly queueArn: string;
   readonly consumer: IFunction;
+  /** @default 10 */
+  readonly batchSize?: number;
   /** @default - no limit */
   readonly maxConcurrency?: number | undefined;
 }
 
-/** Invokes a function with batches of up to ten messages. SQS redelivers only those that fail. */
+/** Invokes a function with batches of messages. SQS redelivers only those that fail. */
 export function addQueueEventSource(
   scope: Construct,
   id: string,
-  { queueArn, consumer, maxConcurrency }: QueueEventSourceProps,
+  { queueArn, consumer, batchSize = 10, maxConcurrency }: QueueEventSourceProps,
 ): EventSourceMapping {
   return new EventSourceMapping(scope, id, {
     target: consumer,
     eventSourceArn: queueArn,
-    batchSize: 10,
+    batchSize,
     reportBatchItemFailures: true,
     ...(maxConcurrency !== undefined && { maxConcurrency }),
   });

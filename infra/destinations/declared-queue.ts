@@ -1,4 +1,4 @@
-import type { Duration } from "aws-cdk-lib";
+import { Annotations, type Duration, Token } from "aws-cdk-lib";
 import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import type { IFunction } from "aws-cdk-lib/aws-lambda";
 import { type CfnQueue, type DeadLetterQueue, type IQueue, Queue } from "aws-cdk-lib/aws-sqs";
@@ -22,6 +22,9 @@ import {
   grantConnect,
 } from "../iam/grants.ts";
 import { grantKeys } from "../settings/encryption.ts";
+
+/** Lambda allows larger batches only from a standard queue, and with a batching window. */
+const maxBatchSize = 10;
 
 export interface DeclaredQueueOptions {
   /**
@@ -145,6 +148,16 @@ export class DeclaredQueue extends Construct {
    * @param batchWindowSeconds The event source's batching window.
    */
   configureForLambda(timeoutSeconds: number, batchWindowSeconds = 0): void {
+    this.#warnOfFifoBatches();
+    this.prepareForBatches(timeoutSeconds, batchWindowSeconds);
+  }
+
+  /**
+   * `configureForLambda`, for SpanMQ's own event sources.
+   *
+   * @internal
+   */
+  prepareForBatches(timeoutSeconds: number, batchWindowSeconds = 0): void {
     if (this.#existing) return;
     const { deadLetters, deadLetterQueue } = this.#props;
     const resource = this.queue.node.defaultChild as CfnQueue;
@@ -166,19 +179,21 @@ export class DeclaredQueue extends Construct {
    * Invokes a Lambda function with this queue's messages. Also registers it as a consumer, so that
    * other brokers forward messages here.
    *
-   * @param consumer Receives batches of up to ten messages and may return `batchItemFailures`.
+   * @param consumer Receives batches of up to `batchSize` messages and may return `batchItemFailures`.
    */
   addConsumer(
     consumer: IFunction,
-    { count = 1, priority = 0, maxConcurrency }: QueueConsumerOptions = {},
+    { count = 1, priority = 0, batchSize, maxConcurrency }: QueueConsumerOptions = {},
   ): void {
     const { local, name, declareConsumer } = this.#props;
-    this.configureForLambda(getTimeoutSeconds(consumer));
+    if (batchSize !== undefined) this.#checkBatchSize(batchSize);
+    this.prepareForBatches(getTimeoutSeconds(consumer));
     const queueArn = this.#arn;
     // The mapping lives in the consumer's stack, so the broker's stack does not depend on it.
     const eventSource = addQueueEventSource(consumer, `Batches-${local.queue(name)}`, {
       queueArn,
       consumer,
+      batchSize: batchSize ?? (isFifoName(name) ? 1 : maxBatchSize),
       maxConcurrency,
     });
     eventSource.node.addDependency(this.resource);
@@ -190,6 +205,26 @@ export class DeclaredQueue extends Construct {
     withKeyGrant(grant, consumer, this.#existing).applyBefore(eventSource);
     grantKeys(consumer, local);
     declareConsumer({ destination: `queue://${name}`, count, priority });
+  }
+
+  #checkBatchSize(batchSize: number): void {
+    if (batchSize === 1 || Token.isUnresolved(batchSize)) return;
+    if (!Number.isInteger(batchSize) || batchSize < 1 || batchSize > maxBatchSize)
+      throw new Error(
+        `queue ${this.#props.name}: batchSize ${batchSize} must be a whole number ` +
+          `from 1 to ${maxBatchSize}`,
+      );
+    this.#warnOfFifoBatches();
+  }
+
+  #warnOfFifoBatches(): void {
+    const { name } = this.#props;
+    if (!isFifoName(name)) return;
+    Annotations.of(this).addWarningV2(
+      "spanmq:fifo-batch",
+      `queue ${name}: SQS dead-letters a failing FIFO message together with the messages behind ` +
+        "it in its batch. Give the event source a batch size of 1",
+    );
   }
 }
 
@@ -204,6 +239,12 @@ export interface QueueConsumerOptions {
    * @default 0
    */
   readonly priority?: number;
+  /**
+   * The maximum number of messages per invocation, from 1 to 10. In a FIFO batch, the messages
+   * behind a failing one use up their receives with it.
+   * @default - 10, or 1 for a FIFO queue
+   */
+  readonly batchSize?: number;
   /**
    * The maximum number of concurrent invocations, at least 2.
    * @default - no limit

@@ -4,6 +4,7 @@ import {
 } from "../../destination/advisory-topic.ts";
 import { splitComposite } from "../../destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../destination/destination.ts";
+import { isFifo } from "../../destination/fifo.ts";
 import { compileFilter, isPattern } from "../../destination/filter.ts";
 import { groupBy } from "../../group-by.ts";
 import { brokerId } from "../../ids.ts";
@@ -12,6 +13,7 @@ import { canForward } from "../connector-filter.ts";
 import { listWrittenConnectors } from "../expand.ts";
 import type { JmsBridgeConfig } from "../jms-bridge.ts";
 import type { BrokerDefinition } from "../network.ts";
+import { getDeliveryLimit } from "../redelivery.ts";
 import { isIgnoredBrokerKey, isIgnoredKey } from "../schema/ignored-keys.ts";
 import type { NetworkFile } from "../schema/network.ts";
 import { findBridgeWarnings } from "./bridges.ts";
@@ -36,6 +38,7 @@ export function findWarnings(
     // Hop limits that are too low keep messages from distant consumers.
     ...findTtlWarnings(connectors),
     ...brokers.flatMap(findConsumersOfRemoved),
+    ...brokers.flatMap(findLimitedFifoConsumers),
     // `useVirtualDestSubsOnCreation` has no effect without `useVirtualDestSubs`.
     ...brokers
       .filter((broker) => broker.useVirtualDestSubsOnCreation && !broker.useVirtualDestSubs)
@@ -93,6 +96,25 @@ function findConsumersOfRemoved({
   return removedDestinations
     .filter((key) => consumed.has(key))
     .map((destination) => ({ warning: "consumer-of-removed", broker: id, destination }));
+}
+
+/** Finds declared consumers that must receive one message at a time, which SpanMQ cannot check. */
+function findLimitedFifoConsumers({
+  id,
+  consumers,
+  destinationPolicies = [],
+}: BrokerDefinition): ConfigWarning[] {
+  const keys = consumers.flatMap(({ destination: name, ownQueue }) => {
+    const destination = toDestination(name);
+    const hasQueue = destination.kind === "queue" || ownQueue !== undefined;
+    const hasLimit = Number.isFinite(getDeliveryLimit(destinationPolicies, destination));
+    return isFifo(destination) && hasQueue && hasLimit ? [toDestinationKey(destination)] : [];
+  });
+  return [...new Set(keys)].map((destination) => ({
+    warning: "fifo-batch",
+    broker: id,
+    destination,
+  }));
 }
 
 /**

@@ -38,7 +38,7 @@ export type ConfigWarning =
       readonly declared: readonly string[];
     }
   | {
-      readonly warning: "consumer-of-removed";
+      readonly warning: "consumer-of-removed" | "fifo-batch";
       readonly broker: BrokerId;
       readonly destination: DestinationKey;
     }
@@ -131,6 +131,12 @@ function formatWarning(warning: ConfigWarning): string {
         `${warning.broker} declares a consumer of ${warning.destination}, which is being ` +
         "removed. It receives the remaining messages, but peers no longer see its demand. " +
         "Remove the consumer once the destination is empty"
+      );
+    case "fifo-batch":
+      return (
+        `${warning.broker} declares a consumer of ${warning.destination}, which is FIFO and has ` +
+        "a redelivery limit. SQS dead-letters a failing message together with the messages " +
+        "received behind it. Set the consumer's MaxNumberOfMessages or batch size to 1"
       );
     case "deaf-filter":
       return (

@@ -369,3 +369,25 @@ test("warns about a JMS bridge whose target is being removed", () => {
     expect.stringContaining("jmsBridges b0 sends to queue://old of us, which is being removed"),
   ]);
 });
+
+test("warns about a declared consumer of a FIFO destination with a redelivery limit", () => {
+  const us = {
+    region: "us-east-1",
+    queues: ["limited.fifo", "limited.standard", "unlimited.fifo"],
+    topics: ["news.fifo"],
+    consumers: [
+      ...["limited.fifo", "limited.standard", "unlimited.fifo"].map((name) => ({
+        destination: `queue://${name}`,
+      })),
+      { destination: "topic://news.fifo", clientID: "app", subscriptionName: "audit" },
+    ],
+    destinationPolicies: ["queue://limited.>", "topic://>"].map((destination) => ({
+      destination,
+      redeliveryPolicy: { maximumRedeliveries: 2 },
+    })),
+  };
+  expect(warningsFor({ network: "n", brokers: { us } })).toEqual([
+    expect.stringMatching(/^us declares a consumer of queue:\/\/limited.fifo.*MaxNumberOfMessages/),
+    expect.stringMatching(/^us declares a consumer of topic:\/\/news.fifo/),
+  ]);
+});

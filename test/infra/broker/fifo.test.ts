@@ -447,7 +447,7 @@ describe("in CDK code", () => {
     );
     expect(shop.ofType("AWS::Lambda::EventSourceMapping")[0]?.properties).toMatchObject({
       EventSourceArn: sqs("q-orders.fifo"),
-      BatchSize: 10,
+      BatchSize: 1,
     });
     expect(
       broker.named("AWS::SQS::Queue", "QueueName", "spanmq-net-us-q-orders.fifo").properties,

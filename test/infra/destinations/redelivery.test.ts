@@ -1,4 +1,5 @@
 import { Duration } from "aws-cdk-lib";
+import { Annotations, Match } from "aws-cdk-lib/assertions";
 import { Code, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambda";
 import { expect, test } from "vitest";
 import { resolveTemplate } from "../../support/template/deployed.ts";
@@ -59,4 +60,30 @@ test.each(["q-lambda", "s-durable"])("dispatch consumes what SQS moves from %s",
   expect(
     template.named("AWS::Lambda::EventSourceMapping", "EventSourceArn", resource),
   ).toBeDefined();
+});
+
+test("addConsumer takes a batchSize, and warns if it is above 1 on a FIFO queue", () => {
+  const broker = buildTestStack({ network: "n", brokers: { us } }, "us");
+  const consumer = new LambdaFunction(broker, "Consumer", {
+    runtime: Runtime.NODEJS_22_X,
+    handler: "index.handler",
+    code: Code.fromInline("exports.handler = () => {};"),
+  });
+  broker.queue("a").addConsumer(consumer, { batchSize: 3 });
+  broker.queue("b.fifo").addConsumer(consumer);
+  broker.queue("c.fifo").addConsumer(consumer, { batchSize: 5 });
+  broker.queue("d.fifo").configureForLambda(1);
+  expect(() => broker.queue("a").addConsumer(consumer, { batchSize: 11 })).toThrow(
+    "queue a: batchSize 11 must be a whole number from 1 to 10",
+  );
+  const sizes = resolveTemplate(broker)
+    .ofType("AWS::Lambda::EventSourceMapping")
+    .filter(({ logicalId }) => logicalId.startsWith("Consumer"))
+    .map(({ properties }) => properties.BatchSize);
+  expect(sizes).toEqual([3, 1, 5]);
+  const warnings = Annotations.fromStack(broker).findWarning("*", Match.stringLikeRegexp("batch"));
+  expect(warnings.map(({ entry }) => String(entry.data).slice(0, 12))).toEqual([
+    "queue c.fifo",
+    "queue d.fifo",
+  ]);
 });
