@@ -12,7 +12,10 @@ import type {
 import { chunk, maxBatchEntries } from "../shared/batches.ts";
 import { sendToQueue } from "../shared/send.ts";
 import { deleteBatch, receiveBacklog } from "../sqs/messages.ts";
+import { readReceiveLimit } from "../sqs/receive-limit.ts";
 import { changeVisibilityOrThrow } from "../sqs/visibility.ts";
+
+const receiveLimitCacheMs = 60_000;
 
 /** The queue that a JMS bridge consumes: its source, or a queue subscribed to its source topic. */
 export function createSourceQueue(sqs: SQSClient, url: string): SourceQueue {
@@ -69,12 +72,21 @@ export function createQueueInfo(
   sourceUrl: string | undefined,
   undeliveredUrl: string,
 ): QueueInfo {
+  let cached: { readonly limit: number; readonly expiresAt: number } | undefined;
+
+  async function readMaxReceiveCount(url: string): Promise<number> {
+    if (cached && Date.now() < cached.expiresAt) return cached.limit;
+    const limit = (await readReceiveLimit(sqs, url)) ?? Number.POSITIVE_INFINITY;
+    cached = { limit, expiresAt: Date.now() + receiveLimitCacheMs };
+    return limit;
+  }
+
   return {
     countWaiting: async () =>
       sourceUrl === undefined ? 0 : countMessages(sqs, sourceUrl).catch(() => null),
     countParked: () => countMessages(sqs, undeliveredUrl).catch(() => null),
     readMaxReceiveCount: async () =>
-      sourceUrl === undefined ? 0 : readMaxReceiveCount(sqs, sourceUrl).catch(() => 0),
+      sourceUrl === undefined ? 0 : readMaxReceiveCount(sourceUrl).catch(() => 0),
   };
 }
 
@@ -88,14 +100,6 @@ async function countMessages(sqs: SQSClient, url: string): Promise<number> {
     new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: names }),
   );
   return names.reduce((sum, name) => sum + Number(Attributes[name] ?? 0), 0);
-}
-
-async function readMaxReceiveCount(sqs: SQSClient, url: string): Promise<number> {
-  const { Attributes = {} } = await sqs.send(
-    new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: ["RedrivePolicy"] }),
-  );
-  const { RedrivePolicy: policy } = Attributes;
-  return policy ? Number(JSON.parse(policy).maxReceiveCount) : Number.POSITIVE_INFINITY;
 }
 
 /** Returns, for each receipt handle, whether SQS confirmed the deletion. Never throws. */

@@ -3,11 +3,11 @@ import {
   type QueueAttributeName,
   type SQSClient,
 } from "@aws-sdk/client-sqs";
-import * as z from "zod";
 import type { QueueDepths } from "../../core/ports/queues.ts";
 
 import type { AddressResolver } from "../shared/addresses.ts";
 import { isNotFoundError } from "../shared/errors.ts";
+import { parseReceiveLimit } from "./receive-limit.ts";
 
 const visibleCount = "ApproximateNumberOfMessages";
 const allCounts = [
@@ -65,13 +65,4 @@ async function readAttributes(
 
 function sumCounts(attributes: QueueAttributes): number {
   return allCounts.reduce((sum, name) => sum + Number(attributes[name] ?? 0), 0);
-}
-
-/** SQS returns `maxReceiveCount` as a number or a string, depending on how it was set. */
-const redrivePolicySchema = z.object({ maxReceiveCount: z.coerce.number() });
-
-function parseReceiveLimit(policy: string | undefined): number | undefined {
-  return policy === undefined
-    ? undefined
-    : redrivePolicySchema.safeParse(JSON.parse(policy)).data?.maxReceiveCount;
 }

@@ -26,6 +26,8 @@ interface Batch {
   readonly stored: BridgeRecord;
   readonly now: number;
   readonly isFifo: boolean;
+  /** The receive from which a FIFO message that the target finds invalid is dead-lettered. */
+  readonly lastFifoReceive: number;
   /** Collects the results of the sends to the target. */
   readonly targetResults: SendResult[];
   /** Makes the bridge check the target later. A batch queues it at most once. */
@@ -62,6 +64,7 @@ export async function transferBatch(
     stored: await ports.store.readRecent(),
     now,
     isFifo: records.some(({ group }) => group !== undefined),
+    lastFifoReceive: await findLastFifoReceive(ports, records),
     targetResults: [],
     request,
     ensureRetryRequested: () => (retryRequested ??= requestRetry(ports, request)),
@@ -72,6 +75,20 @@ export async function transferBatch(
   await recordTargetHealth(batch);
   await ports.store.addCounts(countOutcomes(outcomes));
   return outcomes;
+}
+
+/**
+ * The bridge must give up on an invalid message by the source's last receive. SQS would otherwise
+ * dead-letter the rest of its group in the batch too, because they are received together.
+ */
+async function findLastFifoReceive(
+  { queueInfo }: BridgePorts,
+  records: readonly BacklogRecord[],
+): Promise<number> {
+  const groups = records.flatMap(({ group }) => group ?? []);
+  if (new Set(groups).size === groups.length) return maxFifoRejections;
+  // 0 means that the limit is unknown.
+  return Math.min((await queueInfo.readMaxReceiveCount()) || maxFifoRejections, maxFifoRejections);
 }
 
 /** Sends one message per FIFO group at a time. The records of a standard queue all go at once. */
@@ -166,7 +183,9 @@ async function deliverAll(
     from: ports.sourceQueue,
     mode,
     beforeParking: batch.ensureRetryRequested,
-    ...(isFifo ? { chooseFallback: chooseFifoFallback } : parkingOptions),
+    ...(isFifo
+      ? { chooseFallback: (delivery, rejection) => chooseFifoFallback(batch, delivery, rejection) }
+      : parkingOptions),
   };
   const { results, targetResults } = await deliverToTarget(ports, options, deliveries, now);
   batch.targetResults.push(...targetResults);
@@ -183,12 +202,13 @@ const parkingOptions: Pick<BridgeDeliveryOptions, "withPlan" | "chooseFallback" 
 };
 
 function chooseFifoFallback(
+  { lastFifoReceive }: Batch,
   delivery: BridgeDelivery,
   rejection: Rejection,
 ): BridgeDelivery | undefined {
   const isPermanent =
     rejection.cause === "too-large" ||
-    (rejection.cause === "other" && delivery.record.receiveCount >= maxFifoRejections);
+    (rejection.cause === "other" && delivery.record.receiveCount >= lastFifoReceive);
   return isPermanent ? asDeadLetter(delivery, rejection) : undefined;
 }
 

@@ -222,6 +222,18 @@ describe("a FIFO source", () => {
     },
   );
 
+  test.for([1, 2, 3])(
+    "dead-letters only the invalid message if the source allows %i receives",
+    async (maxReceiveCount) => {
+      const bridge = createFifoBridge({ maxReceiveCount });
+      bridge.world.getTargetBehaviour = (body) => (body === "0" ? "dislikes" : "takes");
+      await bridge.runUntil();
+      expect(bridge.bodies("source-dlq")).toEqual([]);
+      expect(bridge.bodies("dead-letters")).toEqual(["0"]);
+      expect(bridge.bodies("target")).toEqual(digits.slice(1));
+    },
+  );
+
   test("fails if the target passes its check but accepts no send", async () => {
     const bridge = createFifoBridge({ maxRetries: 2 });
     bridge.world.getTargetBehaviour = () => "unreached";
