@@ -1,4 +1,4 @@
-import { type Command, Option } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import type { RunningConsole } from "../../console/server.ts";
 import { startLocalConsole } from "../admin/console.ts";
 import { createIntegerParser, defaultPort, maxPort } from "../arguments.ts";
@@ -17,6 +17,7 @@ interface LocalFlags {
   readonly port: number;
   readonly broker?: string;
   readonly writeEnv?: string;
+  readonly onceTable: string;
   readonly console: boolean;
   readonly verbose?: boolean;
   readonly json?: boolean;
@@ -42,11 +43,22 @@ export function addLocalCommand(program: Command): void {
     )
     .option("-b, --broker <name>", "broker that the environment points to (default: the first)")
     .option("--write-env <file>", "write the environment to a file when the network is ready")
+    .option(
+      "--once-table <name>",
+      "name of the empty table for dynamoStore",
+      parseTableName,
+      "once",
+    )
     .option("--no-console", "do not serve the web console")
     .addOption(new Option("--verbose", "show the brokers' logs and metrics").conflicts("json"))
     .option("--json", "print one line of JSON when the network is ready")
     .addHelpText("after", examples)
     .action(runLocal);
+}
+
+function parseTableName(name: string): string {
+  if (/^[\w.-]{3,255}$/.test(name)) return name;
+  throw new InvalidArgumentError("Use 3 to 255 letters, digits, dots, hyphens and underscores.");
 }
 
 async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Promise<void> {
@@ -75,6 +87,8 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
   });
   let webConsole: RunningConsole | undefined;
   try {
+    const { createOnceTable } = await import("../../local/once-table.ts");
+    await createOnceTable(network.clientsFor(broker.region).dynamodb, flags.onceTable);
     const pending = await network.waitForRouting();
     if (pending.length > 0)
       printStatus(

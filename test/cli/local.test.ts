@@ -1,6 +1,7 @@
 import { PublishCommand, SubscribeCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { dynamoStore, once } from "../../client/index.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import { type Clients, clientsFor, destroyClients } from "../../local/endpoints.ts";
 import { createDirectory, type RunningCli, startCli } from "./run-cli.ts";
@@ -61,6 +62,14 @@ test("forwards topic messages over two links as soon as it is ready", async () =
   }
   expect((await receiveBodies(sqs, QueueUrl, 2, 60_000)).toSorted()).toEqual(topics);
   expect(await local.waitFor("stderr", "Ctrl-C")).not.toContain("not ready");
+});
+
+test("has a table for once", async () => {
+  const env = JSON.parse(await local.waitFor("stdout", "\n")).environment;
+  const store = dynamoStore({ table: "once", env });
+  const handle = once(() => {}, { store, handlerTimeout: 30_000, scope: "billing" });
+  expect(await handle({ id: "a" })).toMatchObject({ ran: true });
+  expect(await handle({ id: "a" })).toEqual({ skipped: "duplicate" });
 });
 
 test("reports a dead-lettered message", async () => {
