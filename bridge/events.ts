@@ -1,3 +1,4 @@
+import { printProblem } from "../client/shared/errors.ts";
 import { escapeInvisible } from "../core/config/display.ts";
 import type { BridgeEvent } from "../core/jms-bridge/runner/ports.ts";
 import { describeFailure } from "../core/jms-bridge/runner/session.ts";
@@ -8,7 +9,10 @@ export function createEmitter(
   listener: ((event: BridgeEvent) => unknown) | undefined,
 ): (event: BridgeEvent) => void {
   function warn(text: string): void {
-    process.emitWarning(escapeInvisible(`bridge ${bridgeName}: ${text}`), "SpanMqWarning");
+    printProblem({
+      name: "SpanMqWarning",
+      message: escapeInvisible(`bridge ${bridgeName}: ${text}`),
+    });
   }
 
   function warnOfProblem(event: BridgeEvent): void {

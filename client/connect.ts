@@ -4,7 +4,7 @@ import type { FailoverConnection, FailoverOptions } from "./failover/api.ts";
 import { connectWithFailover } from "./failover/connect.ts";
 import { openContext } from "./open-context.ts";
 import { createConnectionId } from "./shared/context.ts";
-import { emitWarning, guardProblemListener, requireOptions } from "./shared/errors.ts";
+import { guardProblemListener, printProblem, requireOptions } from "./shared/errors.ts";
 import type { ConnectOptions } from "./shared/options.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
 
@@ -32,10 +32,10 @@ export function connect(options: ConnectOptions): Promise<Connection>;
 export async function connect(options: ConnectOptions | FailoverOptions): Promise<Connection> {
   requireOptions("connect", options);
   if (isFailover(options)) return connectWithFailover(options, openContext);
-  const onProblem = guardProblemListener(options.onProblem ?? emitWarning);
+  const onProblem = guardProblemListener(options.onProblem ?? printProblem);
   createOptionChecker(onProblem)("connect", options);
   const context = await openContext(options, createConnectionId(), onProblem);
-  return createConnection(context, options.signal);
+  return createConnection({ ...context, awsOptions: options }, options.signal);
 }
 
 /** `broker` takes precedence. `brokers` is then reported as an unknown option. */

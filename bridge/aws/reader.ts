@@ -39,6 +39,8 @@ interface PolledQueue {
   readonly poll: ReturnType<typeof createReceiver>;
   readonly polls: Set<Promise<void>>;
   hasBacklog: boolean;
+  /** How many messages one poll may request. */
+  maxReceiveSize: number;
 }
 
 interface QueueDelivery extends SourceDelivery {
@@ -77,6 +79,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
       }),
       polls: new Set(),
       hasBacklog: false,
+      maxReceiveSize: maxBatchEntries,
     }));
   }
 
@@ -128,11 +131,11 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
     await this.#options.onClosed();
   }
 
-  /** A backlog gets several polls at once, because one poll returns only ten messages. */
+  /** A backlog gets several polls at once, because one poll returns at most ten messages. */
   #startPolls(queue: PolledQueue, maxMessages: number): void {
-    const wanted = queue.hasBacklog ? Math.ceil(maxMessages / maxBatchEntries) : 1;
+    const wanted = queue.hasBacklog ? Math.ceil(maxMessages / queue.maxReceiveSize) : 1;
     while (queue.polls.size < Math.min(wanted, maxConcurrentPolls)) {
-      const polling = this.#poll(queue, Math.min(maxMessages, maxBatchEntries))
+      const polling = this.#poll(queue, maxMessages)
         .catch((error: unknown) => this.#options.context.reportFailure(error))
         .then(() => {
           queue.polls.delete(polling);
@@ -143,8 +146,10 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
   }
 
   async #poll(queue: PolledQueue, maxMessages: number): Promise<void> {
-    const messages = await queue.poll(maxMessages);
-    queue.hasBacklog = messages.length === maxBatchEntries;
+    queue.maxReceiveSize = await queue.calls.getMaxReceiveSize();
+    if (this.#stopping.signal.aborted) return;
+    const messages = await queue.poll(Math.min(maxMessages, queue.maxReceiveSize));
+    queue.hasBacklog = messages.length === queue.maxReceiveSize;
     for (const message of messages) {
       const inFlight = new InFlightMessage(message, queue.calls, {
         onProblem: (problem) => {

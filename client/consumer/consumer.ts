@@ -17,7 +17,12 @@ import { createSharedController } from "../shared/waiting.ts";
 import { reportExpired } from "./expired.ts";
 import { type ReceivedMessage, toReceivedMessage } from "./message.ts";
 import { type Outcome, pollQueue } from "./poll.ts";
-import { deliverWithPolicy, getClientQueueVisibilitySeconds } from "./redelivery.ts";
+import {
+  type Delivery,
+  deliverWithPolicy,
+  getClientQueueVisibilitySeconds,
+  refundUndeleted,
+} from "./redelivery.ts";
 
 /**
  * Processes one message. Returning acknowledges it. Throwing redelivers it after the queue's
@@ -53,6 +58,7 @@ export function startConsumer(
   const concurrency = options.concurrency ?? (spec.exclusive ? 1 : undefined);
   const groups = new TaskSet();
   const stopping = createSharedController();
+  const deliveries = new WeakMap<TransportRecord, Delivery>();
   let filteredCount = 0;
 
   async function handleRecord(source: Source, record: TransportRecord): Promise<Outcome> {
@@ -72,12 +78,21 @@ export function startConsumer(
 
   async function deliver(record: TransportRecord, message: Message): Promise<Outcome> {
     if (isExpired(message, Date.now())) return deadLetterExpired(context, spec, record, message);
-    return deliverWithPolicy({ context, spec, record, message }, async (deliveryCount) => {
+    const delivery = { context, spec, record, message };
+    deliveries.set(record, delivery);
+    return deliverWithPolicy(delivery, async (deliveryCount) => {
       // A crash during the first delivery shows only in SQS's count.
       const redelivered = deliveryCount > 1 || record.receiveCount > 1;
       const received = { ...toReceivedMessage(message, deliveryCount), redelivered };
-      return toOutcome(await runHandler(() => handler(received), stopping.signal));
+      return toOutcome(
+        await runHandler(() => handler(received), stopping.signal, context.awsOptions),
+      );
     });
+  }
+
+  async function onDeleteFailed(record: TransportRecord): Promise<void> {
+    const delivery = deliveries.get(record);
+    if (delivery) await refundUndeleted(delivery);
   }
 
   // An explicit concurrency bounds the whole consumer. The default applies to each queue.
@@ -96,6 +111,7 @@ export function startConsumer(
       maxExtensionMs,
       signal: stopping.signal,
       handle: (record) => handleRecord(source, record),
+      onDeleteFailed,
       onProblem,
       onMissing: () => onProblem(missingQueueError(context, source)),
     }),

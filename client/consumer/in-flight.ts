@@ -83,9 +83,14 @@ export class InFlightMessage {
     const { signal } = this.#heartbeat;
     const deadline =
       this.#receivedAt + Math.min(this.#options.maxExtensionMs ?? maxHiddenMs, maxHiddenMs);
-    const seconds = this.#options.visibilitySeconds ?? (await this.#queue.getVisibilitySeconds());
-    this.#visibilityMs = Math.max(1, seconds) * 1_000;
-    let attemptedAt = this.#receivedAt;
+    const requested = this.#options.visibilitySeconds;
+    const { visibilitySeconds, isChanging } =
+      requested === undefined
+        ? await this.#queue.getSettings()
+        : { visibilitySeconds: requested, isChanging: false };
+    this.#visibilityMs = Math.max(1, visibilitySeconds) * 1_000;
+    // The receive may have had an earlier, shorter timeout. The first extension is then due now.
+    let attemptedAt = isChanging ? Number.NEGATIVE_INFINITY : this.#receivedAt;
     for (;;) {
       await sleep(Math.max(0, attemptedAt + this.#visibilityMs / 3 - Date.now()), signal);
       attemptedAt = Date.now();

@@ -19,6 +19,8 @@ export interface PollOptions extends ReceiverOptions, InFlightOptions {
   readonly prefetchSize?: number | undefined;
   /** Never rejects. */
   readonly handle: (record: TransportRecord) => Promise<Outcome>;
+  /** Runs if SQS does not delete an acknowledged message. Never rejects. */
+  readonly onDeleteFailed?: (record: TransportRecord) => Promise<void>;
 }
 
 /**
@@ -44,17 +46,20 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     requestedMessages: 0,
     fullReceives: 0,
   };
+  let maxSize = maxBatchEntries;
   let onLoadChanged: (() => void) | undefined;
 
   async function receiveBatch(size: number): Promise<void> {
     load.receives += 1;
     load.requestedMessages += size;
-    const received = await receive(size);
+    maxSize = await queue.getMaxReceiveSize();
+    const received = signal.aborted ? [] : await receive(Math.min(size, maxSize));
     load.receives -= 1;
     load.requestedMessages -= size;
     const messages = received.map((message) => new InFlightMessage(message, queue, options));
-    // FIFO receives never overlap, because responses could arrive out of order.
-    const isFull = messages.length === maxBatchEntries && messages.every(isStandard);
+    // FIFO batches never overlap, because responses could arrive out of order. Single messages
+    // may, because SQS returns no other message of a group while one is in flight.
+    const isFull = messages.length === maxSize && (maxSize === 1 || messages.every(isStandard));
     load.fullReceives = isFull ? load.fullReceives + 1 : 0;
     // `record.group` is the FIFO MessageGroupId. A standard message forms a group by itself.
     const groups = groupBy(messages, ({ record }, index) => record.group ?? index);
@@ -85,7 +90,7 @@ export async function pollQueue(options: PollOptions): Promise<void> {
   }
 
   while (!signal.aborted) {
-    const size = chooseReceiveSize(load, limit.concurrency, prefetchSize);
+    const size = chooseReceiveSize(load, limit.concurrency, prefetchSize, maxSize);
     if (size > 0) {
       void tasks.run(() => receiveBatch(size));
       continue;
@@ -117,7 +122,7 @@ async function processGroup(
 /** Returns whether the message was handled and deleted. */
 async function processMessage(
   message: InFlightMessage,
-  { limit, signal, handle }: PollOptions,
+  { limit, signal, handle, onDeleteFailed }: PollOptions,
   onDeleting: () => void,
 ): Promise<boolean> {
   // While the message waited for a slot, the consumer may have closed, or the visibility timeout
@@ -128,7 +133,9 @@ async function processMessage(
   if (outcome === "acknowledge") {
     const deleted = message.acknowledge();
     onDeleting();
-    return deleted;
+    if (await deleted) return true;
+    await onDeleteFailed?.(message.record);
+    return false;
   }
   if (outcome === "unhandled") await returnUnhandled(message);
   else if (outcome === "retry") message.abandon();

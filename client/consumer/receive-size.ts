@@ -13,7 +13,7 @@ export interface QueueLoad {
   /** Receives in flight, and the messages that they can return. */
   receives: number;
   requestedMessages: number;
-  /** How many receives in a row returned ten standard messages, which indicates a backlog. */
+  /** How many receives in a row were full and may overlap, which indicates a backlog. */
   fullReceives: number;
 }
 
@@ -28,13 +28,14 @@ export function chooseReceiveSize(
   load: Readonly<QueueLoad>,
   concurrency: number,
   prefetchSize = Number.POSITIVE_INFINITY,
+  maxSize = maxBatchEntries,
 ): number {
   const freeSlots = concurrency - load.slots - load.requestedMessages;
   const freePrefetch = prefetchSize - load.messages - load.requestedMessages;
   const mayOverlap =
     load.fullReceives > 0 && load.receives < Math.min(load.fullReceives + 1, maxConcurrentReceives);
-  if (mayOverlap && Math.min(freeSlots + load.deletingSlots, freePrefetch) >= maxBatchEntries)
-    return maxBatchEntries;
+  if (mayOverlap && Math.min(freeSlots + load.deletingSlots, freePrefetch) >= maxSize)
+    return maxSize;
   if (load.receives > 0) return 0;
-  return Math.max(0, Math.min(freeSlots, freePrefetch, maxBatchEntries));
+  return Math.max(0, Math.min(freeSlots, freePrefetch, maxSize));
 }

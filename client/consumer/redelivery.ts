@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
 import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
+import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
@@ -10,11 +11,12 @@ import { resolvePolicy } from "../../core/policy/policy.ts";
 import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { ConnectionContext } from "../shared/context.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { isStoreFailure, SpanMqError } from "../shared/errors.ts";
+import { getDeliveryCounter } from "./delivery-counter.ts";
 import { reportExhausted } from "./expired.ts";
 import type { Outcome } from "./poll.ts";
 
-interface Delivery {
+export interface Delivery {
   readonly context: ConnectionContext;
   readonly spec: ConsumerSpec;
   readonly record: TransportRecord;
@@ -23,6 +25,7 @@ interface Delivery {
 
 /** A message that entered its SQS queue this long after its send may come from a dead consumer. */
 const rerouteThresholdMs = 60_000;
+const maxStoreRetrySeconds = 60;
 const maxErrorLength = 300;
 
 /**
@@ -30,6 +33,7 @@ const maxErrorLength = 300;
  *
  * A first delivery is counted only if it does not succeed, so a healthy message costs no write. Any
  * later one is counted before the handler runs, which also stops a message that kills the process.
+ * It is refunded if the handler postpones the message, or if the store of `once` is unavailable.
  *
  * Crash window: a crash during the first delivery is not counted, and allows one more delivery.
  */
@@ -42,7 +46,8 @@ export async function deliverWithPolicy(
   const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
   if (!redeliveryPolicy) {
     return handle(record.receiveCount).catch((cause: unknown) => {
-      reportHandlerFailure(delivery, cause, "will be redelivered");
+      if (isStoreFailure(cause)) context.onProblem(cause);
+      else reportHandlerFailure(delivery, cause, "will be redelivered");
       return "retry";
     });
   }
@@ -54,9 +59,15 @@ export async function deliverWithPolicy(
     return deadLetter(delivery, `delivery ${limit} was not acknowledged`);
   try {
     const outcome = await handle(counted?.deliveries ?? record.receiveCount);
-    if (typeof outcome === "object") await addCounts(delivery, counted ? 0 : 1, 1);
+    if (typeof outcome === "object") await countPostponement(delivery);
     return outcome;
   } catch (cause) {
+    if (isStoreFailure(cause)) {
+      context.onProblem(cause);
+      await countPostponement(delivery);
+      const seconds = Math.min(getBackOffSeconds(record.receiveCount), maxStoreRetrySeconds);
+      return { later: seconds * 1_000 };
+    }
     const totals = isFirst ? await addCounts(delivery, 1, 0) : counted;
     const failures = totals ? countAttempts(totals) : record.receiveCount;
     if (totals && failures >= limit) {
@@ -69,6 +80,13 @@ export async function deliverWithPolicy(
     reportHandlerFailure(delivery, cause, "will be redelivered");
     return { later: getRedeliveryDelayMs(redeliveryPolicy, failures, Math.random()) };
   }
+}
+
+/** Refunds a delivery that succeeded, but that SQS will repeat because the delete failed. */
+export async function refundUndeleted(delivery: Delivery): Promise<void> {
+  const { context, message } = delivery;
+  const policy = resolvePolicy(context.config.destinationPolicies ?? [], message.destination);
+  if (policy.redeliveryPolicy && !isFirstDelivery(delivery)) await countPostponement(delivery);
 }
 
 /**
@@ -93,22 +111,20 @@ function countAttempts({ deliveries, postponements }: DeliveryCount): number {
   return deliveries - postponements;
 }
 
-/** Returns `undefined` if the table fails. The message is then never dead-lettered on a guess. */
-async function addCounts(
+/** Records a delivery that does not count towards the limit. */
+async function countPostponement(delivery: Delivery): Promise<void> {
+  const { context, message } = delivery;
+  if (isFirstDelivery(delivery)) await addCounts(delivery, 1, 1);
+  else await getDeliveryCounter(context).refund(getCountKey(delivery), message.id);
+}
+
+function addCounts(
   delivery: Delivery,
   deliveries: number,
   postponements: number,
 ): Promise<DeliveryCount | undefined> {
-  const { deliveryCounts, addresses, onProblem } = delivery.context;
-  try {
-    return await deliveryCounts.add(getCountKey(delivery), { deliveries, postponements });
-  } catch (cause) {
-    const text =
-      `could not count a delivery of message ${delivery.message.id}: check that the client ` +
-      `may update ${addresses.own.auditTable} (grantConsume allows it)`;
-    onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
-    return undefined;
-  }
+  const counter = getDeliveryCounter(delivery.context);
+  return counter.add(getCountKey(delivery), delivery.message.id, { deliveries, postponements });
 }
 
 /** A queue's consumers share one count. Each subscription to a topic has its own. */

@@ -5,20 +5,39 @@ import {
   GetQueueAttributesCommand,
   type SQSClient,
 } from "@aws-sdk/client-sqs";
+import { maxBatchEntries } from "../../aws/shared/batches.ts";
+import { isNotFoundError } from "../../aws/shared/errors.ts";
+import { parseReceiveLimit } from "../../aws/sqs/receive-limit.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import { createBatcher, withEntryIds } from "../shared/batcher.ts";
 import { SpanMqError } from "../shared/errors.ts";
 
 export const defaultVisibilitySeconds = 30;
 const attributeCacheMs = 60_000;
 const maxEntryAttempts = 3;
+/** SQS takes up to a minute to apply a changed attribute. The rest allows for clock skew. */
+const propagationMs = 120_000;
+
+interface QueueSettings {
+  readonly visibilitySeconds: number;
+  /** The attributes changed so recently that SQS may still apply an earlier visibility timeout. */
+  readonly isChanging: boolean;
+  /** True unless the queue is known to have no redrive policy. */
+  readonly mayHaveReceiveLimit: boolean;
+}
 
 /** The SQS calls for messages that a consumer has received. Concurrent calls are batched. */
 export interface SourceQueue {
   readonly url: string;
   deleteMessage(entry: { ReceiptHandle: string }): Promise<void>;
   changeVisibility(entry: { ReceiptHandle: string; VisibilityTimeout: number }): Promise<void>;
-  /** The queue's visibility timeout. Falls back to the last known value; never rejects. */
-  getVisibilitySeconds(): Promise<number>;
+  /** Cached for a minute. Falls back to the last known values; never rejects. */
+  getSettings(): Promise<QueueSettings>;
+  /**
+   * How many messages one receive may request. It is 1 on a FIFO queue with a redrive policy. The
+   * messages behind a failing one would otherwise use up their receives with it. Never rejects.
+   */
+  getMaxReceiveSize(): Promise<number>;
 }
 
 export function createSourceQueue(
@@ -26,28 +45,38 @@ export function createSourceQueue(
   QueueUrl: string,
   onProblem: (problem: Error) => void,
 ): SourceQueue {
-  let lastKnownSeconds = defaultVisibilitySeconds;
-  let cached: { readonly seconds: Promise<number>; readonly expiresAt: number } | undefined;
+  let lastKnown: QueueSettings = {
+    visibilitySeconds: defaultVisibilitySeconds,
+    isChanging: false,
+    mayHaveReceiveLimit: true,
+  };
+  let cached: { readonly settings: Promise<QueueSettings>; readonly expiresAt: number } | undefined;
 
-  function getVisibilitySeconds(): Promise<number> {
+  function getSettings(): Promise<QueueSettings> {
     if (!cached || cached.expiresAt <= Date.now())
-      cached = { seconds: readVisibilitySeconds(), expiresAt: Date.now() + attributeCacheMs };
-    return cached.seconds;
+      cached = { settings: refreshSettings(), expiresAt: Date.now() + attributeCacheMs };
+    return cached.settings;
   }
 
-  async function readVisibilitySeconds(): Promise<number> {
+  async function refreshSettings(): Promise<QueueSettings> {
     try {
-      const { Attributes } = await sqs.send(
-        new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ["VisibilityTimeout"] }),
-      );
-      lastKnownSeconds = Number(Attributes?.VisibilityTimeout ?? lastKnownSeconds);
+      lastKnown = await readSettings(sqs, QueueUrl);
     } catch (cause) {
+      // The broker may still be creating the queue. The receiver reports one that stays missing.
+      if (isNotFoundError(cause)) {
+        cached = undefined;
+        return lastKnown;
+      }
       const text =
-        `could not read the visibility timeout of ${QueueUrl}, assuming ${lastKnownSeconds} s: ` +
-        "check that the client is allowed sqs:GetQueueAttributes";
+        `could not read the visibility timeout of ${QueueUrl}, assuming ` +
+        `${lastKnown.visibilitySeconds} s: check that the client is allowed sqs:GetQueueAttributes`;
       onProblem(new SpanMqError(text, { code: "VISIBILITY_FAILED", cause }));
     }
-    return lastKnownSeconds;
+    return lastKnown;
+  }
+
+  async function getMaxReceiveSize(): Promise<number> {
+    return isFifoName(QueueUrl) && (await getSettings()).mayHaveReceiveLimit ? 1 : maxBatchEntries;
   }
 
   return {
@@ -58,7 +87,23 @@ export function createSourceQueue(
     changeVisibility: batchCalls((Entries) =>
       sqs.send(new ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries })),
     ),
-    getVisibilitySeconds,
+    getSettings,
+    getMaxReceiveSize,
+  };
+}
+
+async function readSettings(sqs: SQSClient, QueueUrl: string): Promise<QueueSettings> {
+  const { Attributes = {} } = await sqs.send(
+    new GetQueueAttributesCommand({
+      QueueUrl,
+      AttributeNames: ["VisibilityTimeout", "RedrivePolicy", "LastModifiedTimestamp"],
+    }),
+  );
+  const modifiedAt = Number(Attributes.LastModifiedTimestamp) * 1_000;
+  return {
+    visibilitySeconds: Number(Attributes.VisibilityTimeout ?? defaultVisibilitySeconds),
+    isChanging: Date.now() - modifiedAt < propagationMs,
+    mayHaveReceiveLimit: parseReceiveLimit(Attributes.RedrivePolicy) !== undefined,
   };
 }
 

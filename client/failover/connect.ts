@@ -1,6 +1,6 @@
 import type { ConnectionId } from "../../core/ids.ts";
 import { type ConnectionContext, createConnectionId } from "../shared/context.ts";
-import { emitWarning, guardProblemListener, type SpanMqError } from "../shared/errors.ts";
+import { guardProblemListener, printProblem, type SpanMqError } from "../shared/errors.ts";
 import type { ConnectOptions } from "../shared/options.ts";
 import { createOptionChecker } from "../shared/unknown-options.ts";
 import { createSharedController, onAbort } from "../shared/waiting.ts";
@@ -26,7 +26,7 @@ export async function connectWithFailover(
 ): Promise<FailoverConnection> {
   checkFailoverOptions(options);
   const { signal, healthCheckTimeoutMs = defaultHealthCheckTimeoutMs, ...shared } = options;
-  const onProblem = guardProblemListener(options.onProblem ?? emitWarning);
+  const onProblem = guardProblemListener(options.onProblem ?? printProblem);
   const checkOptions = createOptionChecker(onProblem);
   checkOptions("failover", options);
   const id = createConnectionId();

@@ -1,5 +1,6 @@
 import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { changeVisibility } from "../../aws/sqs/visibility.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import { groupBy } from "../../core/group-by.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
@@ -10,8 +11,10 @@ import { deadLetterExpired, type Handler, toOutcome } from "../consumer/consumer
 import { type ReceivedMessage, toReceivedMessage } from "../consumer/message.ts";
 import type { Outcome } from "../consumer/poll.ts";
 import { type OnceOptions, once } from "../once/once.ts";
+import { runHandler } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
+import { isLastReceive } from "./receive-limit.ts";
 import { decodeEventRecord, type EventRecord } from "./records.ts";
 
 /** The records of one invocation, and how far they have been handled. */
@@ -27,10 +30,17 @@ export interface Batch {
 /** SQS hides a message for at most 12 hours from its receipt, and a function runs for 15 minutes. */
 const maxDelaySeconds = 12 * 3_600 - 900;
 
-/** Runs records concurrently, except that a FIFO group runs in order and stops at a failure. */
+/**
+ * Runs records concurrently, except that a FIFO group runs in order. The group stops at a failed
+ * record, unless SQS will not deliver that record again.
+ */
 export async function processBatch(batch: Batch, handler: Handler): Promise<void> {
   const groups = groupBy([...batch.pending], ({ orderKey }) => orderKey);
-  await Promise.all([...groups.values()].map((group) => processGroup(batch, group, handler)));
+  await runHandler(
+    () => Promise.all([...groups.values()].map((group) => processGroup(batch, group, handler))),
+    new AbortController().signal,
+    batch.context.awsOptions,
+  );
 }
 
 async function processGroup(
@@ -44,9 +54,14 @@ async function processGroup(
       batch.context.onProblem(error);
       return "retry";
     });
-    if (outcome === "retry") return;
-    if (outcome !== "acknowledge") return delay(batch.context, records.slice(index), outcome.later);
-    batch.pending.delete(record);
+    if (outcome === "acknowledge") {
+      batch.pending.delete(record);
+      continue;
+    }
+    const blocksOthers = isFifoName(record.sourceArn) && index < records.length - 1;
+    if (blocksOthers && (await isLastReceive(batch.context, record))) continue;
+    if (outcome !== "retry") await delay(batch.context, records.slice(index), outcome.later);
+    return;
   }
 }
 

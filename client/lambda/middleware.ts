@@ -5,8 +5,8 @@ import { type OnceOptions, once } from "../once/once.ts";
 import { openContext } from "../open-context.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import {
-  emitWarning,
   guardProblemListener,
+  printProblem,
   requireOptions,
   SpanMqError,
 } from "../shared/errors.ts";
@@ -124,10 +124,13 @@ function toBatchResponse({ pending }: Batch): SQSBatchResponse {
 
 /** Reads the broker's configuration and keys once. After a failure, the next call tries again. */
 function createContextLoader(options: SpanMqMiddlewareOptions): () => Promise<ConnectionContext> {
-  const onProblem = guardProblemListener(options.onProblem ?? emitWarning);
+  const onProblem = guardProblemListener(options.onProblem ?? printProblem);
   let context: ConnectionContext | undefined;
   return async () => {
-    context ??= await openContext(options, connectionId("lambda"), onProblem);
+    context ??= {
+      ...(await openContext(options, connectionId("lambda"), onProblem)),
+      awsOptions: options,
+    };
     return context;
   };
 }

@@ -1,6 +1,6 @@
 import type { SQSBatchResponse, SQSEvent, SQSRecord } from "aws-lambda";
 import { groupBy } from "../../core/group-by.ts";
-import { emitWarning, requireOptions, SpanMqError } from "../shared/errors.ts";
+import { printProblem, requireOptions, SpanMqError } from "../shared/errors.ts";
 import type { BrokerOptions } from "../shared/options.ts";
 import { type Identified, type OnceOptions, once } from "./once.ts";
 import { createSignedIdReader } from "./signed-ids.ts";
@@ -32,7 +32,7 @@ export function onceInLambda(
   options: OnceInLambdaOptions,
 ): (event: SQSEvent) => Promise<SQSBatchResponse> {
   requireOptions("onceInLambda", options);
-  const { signedBy, onProblem = emitWarning, ...onceOptions } = options;
+  const { signedBy, onProblem = printProblem, ...onceOptions } = options;
   const getMessageId = signedBy
     ? createSignedIdReader(signedBy)
     : async ({ messageId }: SQSRecord) => messageId;

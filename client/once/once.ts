@@ -102,7 +102,12 @@ export function once<M extends Identified, T>(
       },
     };
     const startedAt = now();
-    const [deliveryResult] = await deliverOnce(strategy, [claim], startedAt);
+    const [deliveryResult] = await deliverOnce(strategy, [claim], startedAt).catch(
+      (cause: unknown) => {
+        // Before the handler has run, only the store can fail.
+        throw result ? cause : storeError(message, String(cause), cause);
+      },
+    );
     if (result?.status === "rejected") throw result.reason;
     if (result && asksForRedelivery(message, result.value)) return { later: result.value.later };
     if (deliveryResult?.outcome === "delivered" && result) {
@@ -114,7 +119,7 @@ export function once<M extends Identified, T>(
     }
     if (deliveryResult?.outcome === "duplicate") return { skipped: "duplicate" };
     if (deliveryResult?.outcome === "in-progress") return { later: deliveryResult.retryAfterMs };
-    throw storeError(message, deliveryResult);
+    throw storeError(message, describeStoreFailure(deliveryResult));
   };
 }
 
@@ -159,16 +164,18 @@ function getDefaultScope({ id, destination }: Identified): string {
   );
 }
 
-function storeError(
-  { id }: Identified,
+function describeStoreFailure(
   deliveryResult: DeliveryResult<null, Delivery<null>> | undefined,
-): SpanMqError {
-  const reason =
-    deliveryResult?.outcome === "retry" && "why" in deliveryResult.sendResult
-      ? deliveryResult.sendResult.why
-      : "the store did not respond";
+): string {
+  return deliveryResult?.outcome === "retry" && "why" in deliveryResult.sendResult
+    ? deliveryResult.sendResult.why
+    : "the store did not respond";
+}
+
+function storeError({ id }: Identified, reason: string, cause?: unknown): SpanMqError {
   return new SpanMqError(`message ${id} was not handled and will be redelivered: ${reason}`, {
     code: "STORE_UNAVAILABLE",
+    ...(cause !== undefined && { cause }),
   });
 }
 

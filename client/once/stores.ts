@@ -2,9 +2,13 @@ import { createDynamoAudit } from "../../aws/dynamodb/audit.ts";
 import { createMemoryAudit } from "../../aws/memory/audit.ts";
 import { createDynamoClients } from "../../aws/shared/clients.ts";
 import { resolveAwsSetup } from "../shared/aws-config.ts";
+import { getHandlerAwsOptions } from "../shared/closing.ts";
 import { requireOptions } from "../shared/errors.ts";
 import type { AwsOptions } from "../shared/options.ts";
 import type { OnceStore } from "./once.ts";
+
+type Opener = () => Promise<OnceStore>;
+type ClaimResult = Awaited<ReturnType<OnceStore["claim"]>>[number];
 
 export interface DynamoStoreOptions extends AwsOptions {
   /** A table like `AuditTable`: string partition key `claim`, and TTL attribute `expires`. */
@@ -13,26 +17,66 @@ export interface DynamoStoreOptions extends AwsOptions {
 
 /**
  * Remembers handled messages for 15 days, for every process that shares the table. Each message
- * costs two small writes. Region and credentials are resolved on first use.
+ * costs two small writes.
+ *
+ * The first successful claim fixes the region. Without `region` or `env`, a consumer's handler uses
+ * those of its connection. If the table is not there, it uses the process's defaults.
  */
 export function dynamoStore(options: DynamoStoreOptions): OnceStore {
   requireOptions("dynamoStore", options);
-  let store: Promise<OnceStore> | undefined;
+  const openDefault = createOpener(options);
+  let openAtConnection: Opener | undefined;
+  let open: Opener | undefined;
 
-  function openStore(): Promise<OnceStore> {
-    store ??= resolveAwsSetup(options).then((setup) =>
-      createDynamoAudit({ dynamo: createDynamoClients(setup)(setup.region), table: options.table }),
-    );
-    return store;
+  const claim: OnceStore["claim"] = async (...args) => {
+    if (open) return (await open()).claim(...args);
+    const connection = options.region || options.env ? undefined : getHandlerAwsOptions();
+    if (connection?.region || connection?.env)
+      openAtConnection ??= createOpener({ ...connection, ...options });
+    const preferred = await tryClaim(openAtConnection ?? openDefault, args);
+    if (!openAtConnection || !preferred.every(isTableAbsent)) return preferred;
+    const fallback = await tryClaim(openDefault, args).catch(() => preferred);
+    return fallback.some(isAnswered) ? fallback : preferred;
+  };
+
+  async function tryClaim(
+    candidate: Opener,
+    args: Parameters<OnceStore["claim"]>,
+  ): ReturnType<OnceStore["claim"]> {
+    const results = await (await candidate()).claim(...args);
+    if (results.some(isAnswered)) open ??= candidate;
+    return results;
   }
 
+  const openStore: Opener = () => (open ?? openDefault)();
   return {
-    claim: async (...args) => (await openStore()).claim(...args),
+    claim,
     takeOver: async (...args) => (await openStore()).takeOver(...args),
     progress: async (...args) => (await openStore()).progress(...args),
     settle: async (...args) => (await openStore()).settle(...args),
     release: async (...args) => (await openStore()).release(...args),
   };
+}
+
+/** Resolves region and credentials on first use. After a failure, the next call tries again. */
+function createOpener(options: DynamoStoreOptions): Opener {
+  let store: OnceStore | undefined;
+  return async () => {
+    if (store) return store;
+    const setup = await resolveAwsSetup(options);
+    const { table } = options;
+    store ??= createDynamoAudit({ dynamo: createDynamoClients(setup)(setup.region), table });
+    return store;
+  };
+}
+
+function isAnswered({ answer }: ClaimResult): boolean {
+  return answer !== "unknown";
+}
+
+/** A role that may use the table of one region is denied in the others. */
+function isTableAbsent(result: ClaimResult): boolean {
+  return result.answer === "unknown" && /no table |AccessDenied/.test(result.why);
 }
 
 /** Remembers handled messages for 15 days, in this process only. A restart forgets them. */

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { AwsOptions } from "./options.ts";
 import { createSharedController, onAbort, sleep } from "./waiting.ts";
 
 /** A handler that still runs this long after it called `close()` is assumed to be awaiting it. */
@@ -8,6 +9,7 @@ interface HandlerRun {
   isRunning: boolean;
   /** Aborts when the handler's consumer starts to close. */
   readonly stopping: AbortSignal;
+  readonly awsOptions: AwsOptions | undefined;
 }
 
 const currentHandler = new AsyncLocalStorage<HandlerRun | undefined>();
@@ -40,13 +42,22 @@ export function createClose(
 }
 
 /** Runs a message handler in a scope that lets `close()` recognise calls made from it. */
-export async function runHandler(handler: () => unknown, stopping: AbortSignal): Promise<unknown> {
-  const run: HandlerRun = { isRunning: true, stopping };
+export async function runHandler(
+  handler: () => unknown,
+  stopping: AbortSignal,
+  awsOptions?: AwsOptions,
+): Promise<unknown> {
+  const run: HandlerRun = { isRunning: true, stopping, awsOptions };
   try {
     return await currentHandler.run(run, handler);
   } finally {
     run.isRunning = false;
   }
+}
+
+/** Returns the AWS options of the connection whose handler is calling, if any. */
+export function getHandlerAwsOptions(): AwsOptions | undefined {
+  return currentHandler.getStore()?.awsOptions;
 }
 
 /** Runs a task whose `close()` calls wait for all handlers, even if a handler started it. */

@@ -10,11 +10,17 @@ import type { Verify } from "../../core/message/message.ts";
 import type { HeaderEncoding } from "../../core/message/wire/text.ts";
 import type { EventSender } from "../../core/ports/control.ts";
 import type { StateStore } from "../../core/ports/state.ts";
+import type { AwsOptions } from "./options.ts";
 
 /** The SDK clients and broker configuration that the parts of a connection share. */
 export interface ConnectionContext {
   readonly id: ConnectionId;
   readonly clientID?: string | undefined;
+  /**
+   * How the application reaches this broker. A `dynamoStore` in a handler defaults to the same.
+   * Absent with failover, where all brokers must share one store.
+   */
+  readonly awsOptions?: AwsOptions;
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly stateStore: StateStore;

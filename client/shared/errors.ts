@@ -15,6 +15,7 @@ export type SpanMqErrorCode =
   | "SUBSCRIPTION_NOT_FOUND"
   | "SUBSCRIPTION_IN_USE"
   | "BROWSE_UNSAFE"
+  | "BATCH_UNSAFE"
   | "CONNECTION_CLOSED"
   | "TIMEOUT"
   | "ABORTED"
@@ -56,12 +57,40 @@ export class SpanMqError extends Error {
   }
 }
 
-/** The default `onProblem`. Node prints a warning's detail but not its cause. */
-export function emitWarning({ name, message, cause }: Error): void {
-  process.emitWarning(message, {
-    type: name,
-    ...(cause !== undefined && { detail: inspect(cause) }),
+/** Whether a handler failed because the store of `once` did, even if it wrapped that error. */
+export function isStoreFailure(error: unknown): error is Error {
+  const seen = new Set<unknown>();
+  for (let link = error; link instanceof Error && !seen.has(link); link = link.cause) {
+    // `instanceof` would miss an error from a second copy of this package.
+    if (link.name === "SpanMqError" && (link as SpanMqError).code === "STORE_UNAVAILABLE")
+      return true;
+    seen.add(link);
+  }
+  return false;
+}
+
+/**
+ * The default `onProblem`. It writes to stderr itself, because `NODE_NO_WARNINGS` silences
+ * `process.emitWarning`. The application's listeners for the `warning` event still get the problem.
+ */
+export function printProblem({
+  name,
+  message,
+  cause,
+}: Pick<Error, "name" | "message" | "cause">): void {
+  const detail = cause === undefined ? undefined : inspect(cause);
+  // biome-ignore lint/suspicious/noConsole: it ignores a closed pipe, and Lambda logs it as one event.
+  console.error("%s", `${name}: ${message}${detail === undefined ? "" : `\n${detail}`}`);
+  const warning = Object.assign(new Error(message), { name }, detail && { detail });
+  process.nextTick(() => {
+    for (const listener of process.rawListeners("warning"))
+      if (!isNodeWarningPrinter(listener)) listener.call(process, warning);
   });
+}
+
+/** Node prints warnings from a listener of its own, which would print the problem a second time. */
+function isNodeWarningPrinter(listener: { readonly name: string }): boolean {
+  return listener.name === "onWarning" && String(listener).includes("traceProcessWarnings");
 }
 
 /** Wraps the application's `onProblem`, so that a failure in it cannot stop a consumer. */
@@ -72,7 +101,7 @@ export function guardProblemListener(
     try {
       await listener(problem);
     } catch (cause) {
-      emitWarning(new Error(`onProblem threw while reporting: ${problem.message}`, { cause }));
+      printProblem(new Error(`onProblem threw while reporting: ${problem.message}`, { cause }));
     }
   }
   return (problem) => void report(problem);

@@ -49,12 +49,18 @@ export async function advance(durationMs: number): Promise<void> {
 export class FakeBroker {
   /** The queue's messages by body. The body is also the receipt handle. */
   readonly queue = new Map<string, { visibleAt: number; group: string | undefined }>();
+  readonly receiveCounts = new Map<string, number>();
+  /** The bodies that the queue's redrive policy has moved. */
+  readonly movedBySqs: string[] = [];
   readonly calls: { action: string; bodies: string[] }[] = [];
   readonly sent: Input[] = [];
   readonly events: OutgoingEvent["event"][] = [];
   readonly problems: SpanMqError[] = [];
   readonly shutdown = new AbortController();
   visibilitySeconds = 30;
+  maxReceiveCount: number | undefined;
+  /** Overrides what GetQueueAttributes returns. */
+  attributes: Record<string, string> = {};
   /** Runs before each call, and may delay it or throw. */
   beforeCall: (action: string, bodies: string[]) => unknown = () => {};
   failsEntry: (action: string, body: string) => boolean = () => false;
@@ -110,12 +116,20 @@ export class FakeBroker {
     await this.beforeCall(action, entries.map(readBody));
     if (action === "ReceiveMessage")
       return { Messages: await this.#receive(input, options?.abortSignal) };
-    if (action === "GetQueueAttributes")
-      return { Attributes: { VisibilityTimeout: String(this.visibilitySeconds) } };
+    if (action === "GetQueueAttributes") return { Attributes: this.#getAttributes() };
     if (!action.endsWith("Batch")) return this.#apply(action, input);
     const Failed = entries.filter((entry) => this.failsEntry(action, readBody(entry)));
     const accepted = entries.filter((entry) => !Failed.includes(entry));
     return { Failed, Successful: accepted.map((entry) => this.#apply(action, entry)).reverse() };
+  }
+
+  #getAttributes(): object {
+    const { maxReceiveCount } = this;
+    return {
+      VisibilityTimeout: String(this.visibilitySeconds),
+      ...(maxReceiveCount && { RedrivePolicy: JSON.stringify({ maxReceiveCount }) }),
+      ...this.attributes,
+    };
   }
 
   #apply(action: string, entry: Input): object {
@@ -136,13 +150,20 @@ export class FakeBroker {
       await sleep(250, signal);
       signal?.throwIfAborted();
     }
+    for (const [body] of this.#listVisible()) {
+      if ((this.receiveCounts.get(body) ?? 0) < (this.maxReceiveCount ?? Infinity)) continue;
+      this.queue.delete(body);
+      this.movedBySqs.push(body);
+    }
     return this.#listVisible()
       .slice(0, MaxNumberOfMessages)
       .map(([Body, stored]) => {
         stored.visibleAt = Date.now() + this.visibilitySeconds * 1_000;
-        const Attributes = stored.group
-          ? { SequenceNumber: "1", MessageGroupId: stored.group }
-          : {};
+        this.receiveCounts.set(Body, (this.receiveCounts.get(Body) ?? 0) + 1);
+        const Attributes = {
+          ApproximateReceiveCount: String(this.receiveCounts.get(Body)),
+          ...(stored.group && { SequenceNumber: "1", MessageGroupId: stored.group }),
+        };
         return { Body, MessageId: Body, ReceiptHandle: Body, Attributes };
       });
   }

@@ -56,6 +56,21 @@ test("stops a FIFO group at its first failure and finishes the other groups", as
   expect(handler.mock.calls.map(([{ text }]) => text)).toEqual(["a1", "b1", "a2", "b2"]);
 });
 
+test.for([
+  { receiveCount: 2, unhandled: ["a1", "a2", "a3"] },
+  { receiveCount: 3, unhandled: ["a1"] },
+])(
+  "leaves $unhandled when the head of a FIFO group fails on receive $receiveCount of 3",
+  async ({ receiveCount, unhandled }) => {
+    send.mockResolvedValueOnce({ Attributes: { RedrivePolicy: '{"maxReceiveCount":3}' } });
+    const records = fifoRecords("a1", "a2", "a3").map((record) => ({
+      ...record,
+      attributes: { MessageGroupId: "a", ApproximateReceiveCount: String(receiveCount) },
+    }));
+    expect(await consume(records, failOn("a1"))).toEqual(failures(...unhandled));
+  },
+);
+
 test("keeps an unreadable record and does not pass it to the handler", async () => {
   const handler = vi.fn();
   expect(await consume([aRecord("a1", { v: 99, min: 99 })], handler)).toEqual(failures("a1"));

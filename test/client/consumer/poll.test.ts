@@ -248,7 +248,7 @@ describe("FIFO queue", () => {
 
 describe("failed polls", () => {
   test("are retried even if onProblem throws", async () => {
-    using warning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    using warning = vi.spyOn(console, "error").mockImplementation(() => {});
     broker.onProblem = fail;
     broker.beforeCall = (action) => action === "ReceiveMessage" && Date.now() < 3_000 && fail();
     broker.enqueue(["a"]);

@@ -1,0 +1,83 @@
+import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+
+const refundRetryMs = 5_000;
+/** Bounds the memory of a client that may never update the table. */
+const maxOwedRefunds = 10_000;
+
+const counters = new WeakMap<ConnectionContext, DeliveryCounter>();
+
+/** Returns the counter that a connection's consumers share. */
+export function getDeliveryCounter(context: ConnectionContext): DeliveryCounter {
+  const counter = counters.get(context) ?? new DeliveryCounter(context);
+  counters.set(context, counter);
+  return counter;
+}
+
+/**
+ * Writes delivery counts. A delivery is counted before its handler runs, and refunded if it turns
+ * out not to be a failure. A refund that the table does not accept is owed: it joins the message's
+ * next write, and is retried in the background.
+ *
+ * Crash window: owed refunds are lost with the process, so those deliveries count as crashes.
+ */
+class DeliveryCounter {
+  readonly #context: ConnectionContext;
+  readonly #owedRefunds = new Map<string, number>();
+  #retryTimer: NodeJS.Timeout | undefined;
+
+  constructor(context: ConnectionContext) {
+    this.#context = context;
+  }
+
+  /** Returns `undefined` if the table fails. The message is then never dead-lettered on a guess. */
+  async add(
+    key: string,
+    messageId: string,
+    amounts: DeliveryCount,
+  ): Promise<DeliveryCount | undefined> {
+    const { addresses, onProblem } = this.#context;
+    try {
+      return await this.#write(key, amounts);
+    } catch (cause) {
+      const text =
+        `could not count a delivery of message ${messageId}: check that the client ` +
+        `may update ${addresses.own.auditTable} (grantConsume allows it)`;
+      onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
+      return undefined;
+    }
+  }
+
+  /** Takes back a delivery that an earlier `add` counted, or may have counted. */
+  async refund(key: string, messageId: string): Promise<void> {
+    if (!(await this.add(key, messageId, { deliveries: 0, postponements: 1 }))) this.#owe(key, 1);
+  }
+
+  async #write(key: string, { deliveries, postponements }: DeliveryCount): Promise<DeliveryCount> {
+    const owed = this.#owedRefunds.get(key) ?? 0;
+    this.#owedRefunds.delete(key);
+    try {
+      const amounts = { deliveries, postponements: postponements + owed };
+      return await this.#context.deliveryCounts.add(key, amounts);
+    } catch (error) {
+      if (owed > 0) this.#owe(key, owed);
+      throw error;
+    }
+  }
+
+  #owe(key: string, refunds: number): void {
+    if (this.#owedRefunds.size >= maxOwedRefunds && !this.#owedRefunds.has(key)) return;
+    this.#owedRefunds.set(key, (this.#owedRefunds.get(key) ?? 0) + refunds);
+    this.#retryTimer ??= setTimeout(() => void this.#retryRefunds(), refundRetryMs).unref();
+  }
+
+  /** Stops at the first failure, which schedules the next attempt and was reported before. */
+  async #retryRefunds(): Promise<void> {
+    this.#retryTimer = undefined;
+    for (const key of [...this.#owedRefunds.keys()]) {
+      const totals = await this.#write(key, { deliveries: 0, postponements: 0 }).catch(() => {});
+      if (!totals) return;
+    }
+  }
+}
