@@ -55,12 +55,16 @@ export function describeLink(
   record: LinkRecord = createLinkRecord(connector.link),
 ): LinkStatus {
   const { link, from, to } = connector;
-  const { state, lag, answeredAt, commanded } = record;
+  const { state, lag, answeredAt, commanded, missingSubscriptions } = record;
   const status = { link, from, to, state, ...(answeredAt > 0 && { lagMs: lag, answeredAt }) };
   const interruptedOnly = getPartialInterruption(record, connector);
   // The stored state hides a stop while the peer is silent, and on a broker of version 0.1.
   if (!isStopped(record, connector))
-    return { ...status, ...(interruptedOnly && { interruptedOnly }) };
+    return {
+      ...status,
+      ...(interruptedOnly && { interruptedOnly }),
+      ...(missingSubscriptions && { missingSubscriptions }),
+    };
   if (connector.removed) return { ...status, state: "stopped", stoppedBy: "removal" };
   return { ...status, state: "stopped", stoppedBy: commanded ? "command" : "autoStart" };
 }

@@ -75,7 +75,16 @@ function describeFault({ broker, what, resource, error, since }: BrokerFault): F
 }
 
 function checkLink(
-  { link, from, to, state, interruptedOnly, stoppedBy, answeredAt }: LinkStatus,
+  {
+    link,
+    from,
+    to,
+    state,
+    interruptedOnly,
+    stoppedBy,
+    answeredAt,
+    missingSubscriptions,
+  }: LinkStatus,
   now: number,
 ): Finding {
   const start = ["link", "start", link];
@@ -84,6 +93,12 @@ function checkLink(
   if (stoppedBy === "removal") return toWarning(`Link ${link} is being removed.`, list);
   if (stoppedBy === "autoStart")
     return toWarning(`Link ${link} is stopped, because its autoStart is false.`, start);
+  if (missingSubscriptions && state !== "waiting for peer")
+    return toError(
+      `Link ${link} lacks an SNS subscription, so ${to} misses the messages of ` +
+        `${missingSubscriptions.join(", ")}. Broker ${from} retries every minute.`,
+      checkPeer,
+    );
   switch (state) {
     case "stopped":
       return toError(

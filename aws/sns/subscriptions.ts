@@ -6,11 +6,12 @@ import {
   SetSubscriptionAttributesCommand,
   type SNSClient,
   SubscribeCommand,
+  SubscriptionLimitExceededException,
   UnsubscribeCommand,
 } from "@aws-sdk/client-sns";
 import type { Destination } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
-import type { Subscriptions } from "../../core/ports/subscriptions.ts";
+import { SubscriptionQuotaError, type Subscriptions } from "../../core/ports/subscriptions.ts";
 import type { SubscriptionTarget } from "../../core/routing/plan.ts";
 import {
   type AddressResolver,
@@ -92,6 +93,8 @@ async function subscribeQueue(
     const { SubscriptionArn = "" } = await sns.send(command, createCallDeadline());
     return SubscriptionArn;
   } catch (error) {
+    if (error instanceof SubscriptionLimitExceededException)
+      throw new SubscriptionQuotaError({ cause: error });
     if (!isAttributeConflict(error)) throw error;
     const existingArn = await findSubscriptionArn(sns, topicArn, endpoint.arn);
     if (existingArn === undefined) throw error;

@@ -1,4 +1,5 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
+import type { DestinationKey } from "../destination/destination.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { Removal } from "./removal.ts";
 
@@ -7,7 +8,8 @@ import type { Removal } from "./removal.ts";
  * - `waiting for peer`: no probe has been answered within `peerLease` seconds.
  * - `starting`: the peer answers, but the link's routes are not in effect yet.
  * - `started`: the link forwards messages.
- * - `interrupted`: a standard or FIFO send has failed, or the latest probes got no reply.
+ * - `interrupted`: a standard or FIFO send has failed, the latest probes got no reply, or SNS
+ *   refuses a subscription that the link needs.
  * - `stopped`: the peer answers, but the link is stopped or being removed.
  * - `configuration differs`: messages flow, but the brokers' shared configuration differs.
  */
@@ -65,6 +67,8 @@ export interface LinkRecord extends Breaker {
   readonly commanded?: { readonly run: LinkCommand; readonly counter: number };
   /** When the peer announced that it is being destroyed. A reply to a later probe clears it. */
   readonly closedAt?: number;
+  /** Topics whose messages do not cross, because their SNS subscription could not be created. */
+  readonly missingSubscriptions?: readonly DestinationKey[];
   /** Set while the connector is being removed. */
   readonly removal?: Removal;
 }

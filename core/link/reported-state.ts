@@ -25,9 +25,13 @@ export function withReportedState(
   if (pendingStart) return { ...record, state: "starting", handshake, starting: pendingStart };
 
   const isSilent = previous.probedAt > record.answeredAt && hasMissedProbes(record);
-  if (isSilent || lanes.some((lane) => getBreaker(record, lane).openedAt !== undefined))
+  if (isSilent || hasOpenBreaker(record) || record.missingSubscriptions)
     return { ...record, state: "interrupted", handshake };
   return { ...record, state: handshake };
+}
+
+function hasOpenBreaker(record: LinkRecord): boolean {
+  return lanes.some((lane) => getBreaker(record, lane).openedAt !== undefined);
 }
 
 function hasMissedProbes({ probedAt, answeredAt }: LinkRecord): boolean {
@@ -49,11 +53,14 @@ export function getPartialInterruption(
   return open.fifo ? "fifo" : "standard";
 }
 
+/** Whether the link holds back all messages of a kind. A missing subscription affects one topic. */
 export function isInterrupted(
   record: LinkRecord,
   connector: Pick<NetworkConnector, "fifo">,
   { fifo }: Lane,
 ): boolean {
+  if (record.missingSubscriptions && !hasOpenBreaker(record) && !hasMissedProbes(record))
+    return false;
   const otherKind = fifo ? "standard" : "fifo";
   return record.state === "interrupted" && getPartialInterruption(record, connector) !== otherKind;
 }

@@ -122,6 +122,18 @@ export interface SubscriptionRecord {
   readonly doubtedFrom?: number;
   /** When it stopped being needed. It is removed 60 seconds later unless it is needed again. */
   readonly unwantedSince?: number;
+  /** Why the subscription is still `subscribing`. */
+  readonly failure?: SubscriptionFailure;
+}
+
+export interface SubscriptionFailure {
+  readonly error: string;
+  /** When the first attempt failed. */
+  readonly since: number;
+  /** When the latest attempt failed. */
+  readonly failedAt: number;
+  /** SNS accepted the call, but the queue's account has not confirmed the subscription. */
+  readonly isPending?: true;
 }
 
 /** The last listing of a topic's subscriptions. */

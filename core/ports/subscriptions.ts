@@ -10,7 +10,10 @@ import type { SubscriptionTarget } from "../routing/plan.ts";
  * returns the same ARN.
  */
 export interface Subscriptions {
-  /** Returns the subscription ARN, or `pending` until the queue's account confirms it. */
+  /**
+   * Returns the subscription ARN, or `pending` until the queue's account confirms it. Throws
+   * `SubscriptionQuotaError` if the topic has no room.
+   */
   subscribe(
     topic: Destination,
     target: SubscriptionTarget,
@@ -20,6 +23,16 @@ export interface Subscriptions {
   unsubscribe(arn: string): Promise<void>;
   /** Confirms a peer's subscription of a local inbound queue, with the token SNS sent there. */
   confirm(topicArn: string, token: string): Promise<void>;
+}
+
+export class SubscriptionQuotaError extends Error {
+  constructor(options?: ErrorOptions) {
+    super(
+      "the topic is at its SNS quota of subscriptions (100 for a FIFO topic); " +
+        "close a subscriber, or delete an unused durable or plain subscription",
+      options,
+    );
+  }
 }
 
 /** Finds subscriptions to this broker's topics that were created outside SpanMQ. */

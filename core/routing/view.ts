@@ -99,6 +99,8 @@ export interface DestinationView {
   };
   /** For logs only: links that would be candidates if they were running. */
   readonly outages?: readonly { readonly link: LinkId; readonly outage: "stopped" | "failing" }[];
+  /** Topics: since when a needed SNS subscription could not be created. Every tick retries it. */
+  readonly failingSince?: number;
   /** When a new topic's subscriptions take effect (epoch ms). Earlier messages are retried. */
   readonly readyAt: number;
   /** When the view last changed (epoch ms). A change takes effect once cached copies expire. */

@@ -4,6 +4,7 @@ import {
   InvalidParameterException,
   SNSClient,
   SNSServiceException,
+  SubscriptionLimitExceededException,
 } from "@aws-sdk/client-sns";
 import { describe, expect, test } from "vitest";
 import { createSnsSubscriptions } from "../../../aws/sns/subscriptions.ts";
@@ -66,6 +67,14 @@ describe("SNS subscriptions", () => {
         },
       },
     ]);
+  });
+
+  test("explains a topic's quota of subscriptions", async () => {
+    const sns = stubSns(() => {
+      throw new SubscriptionLimitExceededException(said);
+    });
+    const subscriptions = createSnsSubscriptions({ addressResolver, sns, peerSns: unused });
+    await expect(subscriptions.subscribe(prices, { to: "feed" })).rejects.toThrow(/SNS quota/);
   });
 
   test("confirms in the topic's region and requires authentication to unsubscribe", async () => {

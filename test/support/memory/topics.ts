@@ -1,6 +1,7 @@
 import { isFifoName } from "../../../core/destination/fifo.ts";
 import type { WireMessage } from "../../../core/message/message.ts";
 import type { FifoOrdering } from "../../../core/ports/send.ts";
+import { SubscriptionQuotaError } from "../../../core/ports/subscriptions.ts";
 import { matchesFilterPolicy } from "../filter-policy.ts";
 import { createDeduplicator, validateSend } from "./fifo.ts";
 import type { MemoryQueues } from "./queues.ts";
@@ -34,7 +35,10 @@ export interface MemoryTopics {
   exists(arn: string): boolean;
   /** Returns the message id, or `undefined` if the topic does not exist. */
   publish(arn: string, wire: WireMessage, order?: FifoOrdering): string | undefined;
-  /** Idempotent. Returns the subscription's ARN. Throws for a FIFO queue on a standard topic. */
+  /**
+   * Idempotent. Returns the subscription's ARN. Throws for a FIFO queue on a standard topic, and
+   * throws `SubscriptionQuotaError` for a FIFO topic that is full.
+   */
   subscribe(topicArn: string, queueArn: string, undeliveredArn?: string): string | undefined;
   filter(arn: string, policy: string): void;
   unsubscribe(arn: string): void;
@@ -50,6 +54,8 @@ export type DeliveryOutcome = "arrives" | "refuses" | "hangs" | "accepts and say
 
 /** SNS retries for 23 days, mostly at this interval. */
 const retryDelayMs = 20_000;
+
+const maxFifoSubscriptions = 100;
 
 const unfiltered = { policies: [], settledAt: 0 };
 
@@ -162,6 +168,8 @@ export function createMemoryTopics(
       const subscriptions = topics.get(topicArn);
       const existing = subscriptions?.find((subscription) => subscription.queueArn === queueArn);
       if (!subscriptions || existing) return existing?.arn;
+      if (isFifoName(topicArn) && subscriptions.length >= maxFifoSubscriptions)
+        throw new SubscriptionQuotaError();
       const arn = `${topicArn}:${newId()}`;
       subscriptions.push({
         arn,

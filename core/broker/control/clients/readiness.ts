@@ -27,6 +27,7 @@ import {
   viewRows,
 } from "../../state/rows.ts";
 import { getSubscriptionId } from "../subscriptions/diff.ts";
+import { readFeedSubscription } from "../subscriptions/lookup.ts";
 import { readVirtualEffectiveTime } from "../virtual/effective-time.ts";
 
 /** Something that a new consumer is waiting for. `for` completes the phrase "waiting for ...". */
@@ -110,18 +111,19 @@ async function findLocalBlockers(
     if (matching.length > 0) return [{ destination, for: removedAdvice }];
     return [{ destination, for: isFifo(toDestination(destination)) ? fifoAdvice : missingAdvice }];
   }
-  const inEffect = await Promise.all(
-    existing.map(async ({ id, value }) =>
-      value.destination.kind === "topic"
-        ? isSubscribed(stateStore, id, ownQueue, now)
-        : isRouted(stateStore, id, now),
-    ),
+  const reasons = await Promise.all(
+    existing.map(async ({ id, value }) => {
+      if (value.destination.kind === "topic")
+        return findSubscriptionBlocker(stateStore, id, ownQueue, now);
+      return (await isRouted(stateStore, id, now)) ? undefined : routingPending;
+    }),
   );
-  return inEffect.every(Boolean)
-    ? []
-    : [{ destination, for: "its own broker's routing to take effect" }];
+  return [...new Set(reasons)]
+    .filter((reason) => reason !== undefined)
+    .map((reason) => ({ destination, for: reason }));
 }
 
+const routingPending = "its own broker's routing to take effect";
 const fifoAdvice =
   "the destination: a FIFO destination is not created on first use; " +
   'declare it in "queues" or "topics"';
@@ -131,16 +133,22 @@ const removedAdvice =
 const missingAdvice =
   "the destination: declare it, or let autoCreateDestinations or a connector's lists match it";
 
-async function isSubscribed(
+async function findSubscriptionBlocker(
   stateStore: StateStore,
   topic: DestinationKey,
   ownQueue = "",
   now: number,
-): Promise<boolean> {
-  const subscription = await subscriptionRows(stateStore, topic).read(
-    getSubscriptionId({ to: "own-queue", queue: ownQueue }),
-  );
-  return subscription?.value.state === "subscribed" && subscription.value.effectiveAt <= now;
+): Promise<string | undefined> {
+  const id = getSubscriptionId({ to: "own-queue", queue: ownQueue });
+  const own = (await subscriptionRows(stateStore, topic).read(id))?.value;
+  const needed = own?.fed ? [own, await readFeedSubscription(stateStore, topic)] : [own];
+  for (const subscription of needed) {
+    if (subscription?.failure)
+      return `an SNS subscription to ${topic}, which failed: ${subscription.failure.error}`;
+    if (subscription?.state !== "subscribed" || subscription.effectiveAt > now)
+      return routingPending;
+  }
+  return undefined;
 }
 
 /** Whether every cached copy of the queue's previous view (routing table) has expired. */

@@ -5,13 +5,13 @@ import type { ControlEvent } from "../../../model/events.ts";
 import type { EventSender } from "../../../ports/control.ts";
 import type { StateStore } from "../../../ports/state.ts";
 import type { BrokerIdentity } from "../../identity.ts";
-import { demandAckRows, remoteDemandRows, subscriptionRows, viewRows } from "../../state/rows.ts";
+import { demandAckRows, remoteDemandRows, viewRows } from "../../state/rows.ts";
 import {
   type DestinationSnapshot,
   getRemoteDemandScope,
   type LinkSnapshot,
 } from "../shared/snapshot.ts";
-import { getSubscriptionId } from "../subscriptions/diff.ts";
+import { readLinkSubscription } from "../subscriptions/lookup.ts";
 import { readVirtualEffectiveTime } from "../virtual/effective-time.ts";
 import { isUpstreamPending } from "./upstream.ts";
 
@@ -85,9 +85,9 @@ function needsAck({ exact, peerUnavailable }: LinkSnapshot): boolean {
 }
 
 /**
- * Demand for a topic takes effect with the link's SNS subscription. Demand for a queue takes effect
- * when every dispatch instance has the new view (routing table). Returns 0 if there is nothing to
- * wait for.
+ * Demand for a topic takes effect with the SNS subscription of the link or the feed. Demand for a
+ * queue takes effect when every dispatch instance has the new view (routing table). Returns 0 if
+ * there is nothing to wait for.
  */
 async function readEffectiveTime(
   stateStore: StateStore,
@@ -96,8 +96,7 @@ async function readEffectiveTime(
   now: number,
 ): Promise<number> {
   if (toDestination(key).kind === "topic") {
-    const id = getSubscriptionId({ to: "link", link });
-    const subscription = (await subscriptionRows(stateStore, key).read(id))?.value;
+    const subscription = await readLinkSubscription(stateStore, key, link);
     if (!subscription) return 0;
     return subscription.state === "subscribed" ? subscription.effectiveAt : now + ackRetryMs;
   }

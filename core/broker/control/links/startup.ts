@@ -1,18 +1,15 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { listStaticDestinations } from "../../../config/connector-filter.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
-import { type Destination, toDestinationKey } from "../../../destination/destination.ts";
-import { isFifo } from "../../../destination/fifo.ts";
+import { toDestinationKey } from "../../../destination/destination.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { LinkStart } from "../../../link/link.ts";
 import { withReportedState } from "../../../link/reported-state.ts";
-import type { StateStore } from "../../../ports/state.ts";
-import { isFeedOnly } from "../../../routing/view.ts";
-import { linkRows, subscriptionRows, viewRows } from "../../state/rows.ts";
+import { linkRows } from "../../state/rows.ts";
 import { resetPeerSync } from "../demand/store.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
 import { listDestinationsRoutedOver } from "../shared/views.ts";
-import { getSubscriptionId } from "../subscriptions/diff.ts";
+import { readLinkSubscription } from "../subscriptions/lookup.ts";
 
 const retryMs = 2_000;
 /** Every link is synced this often anyway. */
@@ -57,27 +54,11 @@ async function readEffectiveTime(
   if (routed.length === 0) return now;
   let effectiveAt = Math.max(now, clock()) + viewPropagationMs;
   for (const topic of routed.filter(({ kind }) => kind === "topic")) {
-    const id = await findSubscriptionId(stateStore, topic, link);
-    const subscription = (await subscriptionRows(stateStore, toDestinationKey(topic)).read(id))
-      ?.value;
+    const subscription = await readLinkSubscription(stateStore, toDestinationKey(topic), link);
     if (subscription?.state !== "subscribed") return undefined;
     effectiveAt = Math.max(effectiveAt, subscription.effectiveAt);
   }
   return effectiveAt;
-}
-
-/** FIFO, rate-limited and virtual topics reach a link through the broker's feed queue. */
-async function findSubscriptionId(
-  stateStore: StateStore,
-  topic: Destination,
-  link: LinkId,
-): Promise<string> {
-  if (isFifo(topic)) return getSubscriptionId({ to: "feed" });
-  const view = (await viewRows(stateStore).read(toDestinationKey(topic)))?.value;
-  const hasSnsRoute = view?.candidates.some(
-    (route) => route.to === "link" && route.link === link && !isFeedOnly(route),
-  );
-  return getSubscriptionId(hasSnsRoute ? { to: "link", link } : { to: "feed" });
 }
 
 async function recordProgress(

@@ -1,7 +1,8 @@
 import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
+import type { BrokerRecord, SubscriptionRecord } from "../../../model/records.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
+import type { Stored } from "../../../ports/state.ts";
 import { destinationRows, subscriptionRows } from "../../state/rows.ts";
 import { adviseOfDestination } from "../advisories/report.ts";
 import { syncAdvisorySubscribers } from "../advisories/subscribers.ts";
@@ -10,8 +11,14 @@ import { requestDrainIfNeeded } from "../drain/scheduler.ts";
 import { type DestinationSnapshot, readSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import { type ViewContent, writeView } from "../shared/views.ts";
-import { applySubscriptionEffects, type SubscribeFailure } from "../subscriptions/apply.ts";
+import { applySubscriptionEffects } from "../subscriptions/apply.ts";
 import { getNextReconcileTime } from "../subscriptions/diff.ts";
+import {
+  type FailedSubscription,
+  type FailureSummary,
+  reportFailedSubscriptions,
+  summarizeFailures,
+} from "../subscriptions/failures.ts";
 import { readVirtualState } from "../virtual/state.ts";
 import { absentState, computeDesiredState, type DesiredState } from "./desired.ts";
 import { collectIfInactive } from "./inactive.ts";
@@ -30,14 +37,21 @@ export interface AppliedState {
   readonly nextReconcileAt: number | undefined;
   /** The number of subscriptions that got no filter policy because of SNS's quota. */
   readonly unfiltered: number;
-  /** Failures to create private queues or to subscribe links. */
+  /** Failures that must fail the event, such as one to create a private queue. */
   readonly errors: readonly Error[];
+  /** Set while a needed subscription cannot be created. */
+  readonly subscriptionFailure?: FailureSummary;
+}
+
+interface AppliedRouting extends Pick<AppliedState, "errors" | "subscriptionFailure"> {
+  /** A topic's subscription rows after the changes. */
+  readonly subscriptions: readonly Stored<SubscriptionRecord>[];
 }
 
 /** The `readyAt` of a topic whose first subscriptions are still being created. */
 const notReady = Number.MAX_SAFE_INTEGER;
-/** After this time a new topic delivers anyway, so one broken link cannot block it forever. */
-const maxWaitForLinksMs = 600_000;
+/** After this time a new topic delivers anyway, so one subscription cannot block it forever. */
+const maxSubscriptionWaitMs = 600_000;
 
 /**
  * Reads a destination's state, computes the desired state and applies it.
@@ -70,15 +84,13 @@ export async function reconcileUnderLease(
 
   if (desired.shouldCreate) await createDestination(ports, snapshot, now);
   if (desired.view) await applyVisibilityTimeout(ports, snapshot, desired.shouldCreate);
-  const errors = await applyRouting(ports, snapshot, desired, now);
+  const { subscriptions, ...failures } = await applyRouting(ports, snapshot, desired, now);
   const unannounced = await publishDemand(ports, key, snapshot.demand, desired.publish, now);
   const isNewQueue = destination.kind === "queue" && desired.shouldCreate && !record;
   // If a new queue already existed in SQS, the next tick finds its messages by their count.
   if (desired.view && destination.kind === "queue" && !isNewQueue)
     await requestDrainIfNeeded(ports, { to: "queue", destination }, now);
 
-  const subscriptions =
-    destination.kind === "topic" ? await subscriptionRows(stateStore, key).list() : [];
   if (destination.kind === "topic" && record?.removal)
     await recordRemovalProgress(stateStore, key, subscriptions.length);
   const retryAdvisoriesAt = await applyAdvisories(ports, broker, snapshot, desired, now);
@@ -95,7 +107,7 @@ export async function reconcileUnderLease(
     unannounced,
     nextReconcileAt,
     unfiltered: desired.unfiltered,
-    errors,
+    ...failures,
   };
 }
 
@@ -133,9 +145,9 @@ async function applyRouting(
   snapshot: DestinationSnapshot,
   desired: DesiredState,
   now: number,
-): Promise<readonly Error[]> {
+): Promise<AppliedRouting> {
   const { stateStore } = ports;
-  const { key, slice: config } = snapshot;
+  const { key, destination, slice: config } = snapshot;
   // AWS calls can be slow, so propagation delays count from the current time, not from `now`.
   const currentTime = (): number => Math.max(now, ports.clock());
 
@@ -143,12 +155,39 @@ async function applyRouting(
   const view = buildView(snapshot, desired, missingQueues);
   const storedView = await writeView(stateStore, key, snapshot.view, view, currentTime());
   if (view) await drainFormerOwners(ports, snapshot, view.candidates, now);
-  const failures = await applySubscriptionEffects(ports, snapshot, desired.subscribers, now);
-  if (view?.readyAt === notReady && !mustWaitForLinks(snapshot, failures, now)) {
-    const readyAt = currentTime() + config.subscriptionGrace * 1_000;
-    await writeView(stateStore, key, storedView, { ...view, readyAt }, currentTime());
+  if (destination.kind !== "topic") return { errors, subscriptions: [] };
+
+  const subscriptionErrors = await applySubscriptionEffects(
+    ports,
+    snapshot,
+    desired.subscribers,
+    now,
+  );
+  const subscriptions = await subscriptionRows(stateStore, key).list();
+  const subscriptionFailure = summarizeFailures(snapshot, subscriptions, now);
+  const finalView = view && withFailingSince(view, subscriptionFailure?.since);
+  await reportFailedSubscriptions(stateStore, snapshot, view, subscriptionFailure, now);
+  if (finalView) {
+    const failed = subscriptionFailure?.failed ?? [];
+    const isComplete = subscriptionErrors.length === 0 && !mustWaitFor(failed, snapshot, now);
+    const readyAt =
+      finalView.readyAt === notReady && isComplete
+        ? currentTime() + config.subscriptionGrace * 1_000
+        : finalView.readyAt;
+    await writeView(stateStore, key, storedView, { ...finalView, readyAt }, currentTime());
   }
-  return [...errors, ...failures.map(({ error }) => error)];
+  return {
+    errors: [...errors, ...subscriptionErrors],
+    subscriptions,
+    ...(subscriptionFailure && { subscriptionFailure }),
+  };
+}
+
+function withFailingSince(
+  { failingSince: _, ...view }: ViewContent,
+  failingSince: number | undefined,
+): ViewContent {
+  return failingSince === undefined ? view : { ...view, failingSince };
 }
 
 /**
@@ -187,24 +226,23 @@ function buildView(
   // destination is ready at once (0).
   const isAutoTopic = destination.kind === "topic" && (shouldCreate || record?.owner === "auto");
   const readyAt = isAutoTopic ? (storedView?.value.readyAt ?? notReady) : 0;
-  return { ...view, candidates, readyAt };
+  return withFailingSince({ ...view, candidates, readyAt }, storedView?.value.failingSince);
 }
 
 /**
- * A link that failed to subscribe would miss a new topic's first messages, so the topic waits for
- * it. A link that has never run is ignored, because its peer may not be deployed yet.
+ * A failed subscription would miss a new topic's first messages, so the topic waits for it. A link
+ * that has never run is ignored, because its peer may not be deployed yet.
  */
-function mustWaitForLinks(
+function mustWaitFor(
+  failed: readonly FailedSubscription[],
   { links, record }: DestinationSnapshot,
-  failures: readonly SubscribeFailure[],
   now: number,
 ): boolean {
   const createdAt = record?.madeAt ?? now;
-  if (now >= createdAt + maxWaitForLinksMs) return false;
-  const failedLinks = new Set(failures.map(({ link }) => link));
-  return links.some(
-    ({ connector, ranSince }) => ranSince !== undefined && failedLinks.has(connector.link),
-  );
+  if (now >= createdAt + maxSubscriptionWaitMs) return false;
+  const hasRun = (link: string): boolean =>
+    links.some(({ connector, ranSince }) => connector.link === link && ranSince !== undefined);
+  return failed.some(({ target }) => target.to !== "link" || hasRun(target.link));
 }
 
 function earliest(times: readonly (number | undefined)[]): number | undefined {

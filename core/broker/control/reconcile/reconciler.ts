@@ -64,7 +64,8 @@ export async function reconcileDestination(
   if (!skipSources && !(await reconcileSources(ports, broker, applied.snapshot, now)))
     return retrySoon(ports, key, createRequested);
   await throwIfPartlyApplied(ports, applied, matches, now);
-  await scheduleFollowUpAndAcknowledge(ports, applied, matches, now);
+  if (applied.subscriptionFailure) await scheduleRetryAndAcknowledge(ports, applied, now);
+  else await scheduleFollowUpAndAcknowledge(ports, applied, matches, now);
   return toResult(applied);
 }
 
@@ -143,7 +144,7 @@ async function reconcileWildcardMatches(
 }
 
 /**
- * Fails the event if a queue or subscription is missing, so that SQS redelivers it. Peers whose
+ * Fails the event if a change could not be made, so that SQS redelivers it. Peers whose
  * demand is in effect still get their acknowledgement. It is not recorded, because the redelivered
  * event would then find nothing new and skip the reconciliation.
  */
@@ -156,6 +157,21 @@ async function throwIfPartlyApplied(
   if (errors.length === 0) return;
   await acknowledgeDemand(ports, snapshot, keys, { shouldRecord: false }, now);
   throw errors[0];
+}
+
+/**
+ * Schedules at most one follow-up for a topic with a failed subscription, and none once the tick
+ * has taken over. Otherwise every tick would start another endless series of follow-ups.
+ */
+async function scheduleRetryAndAcknowledge(
+  ports: ControlPorts,
+  { snapshot, subscriptionFailure }: AppliedState,
+  now: number,
+): Promise<void> {
+  const retryAt = subscriptionFailure?.retryAt;
+  if (retryAt !== undefined)
+    await scheduleReconcile(ports, snapshot.key, false, Math.ceil((retryAt - now) / 1_000));
+  await acknowledgeDemand(ports, snapshot, [snapshot.key], { shouldRecord: true }, now);
 }
 
 /** The follow-up comes first, because a redelivered event skips demand that is acknowledged. */
@@ -188,7 +204,12 @@ function hasLinkInTransition({ links }: DestinationSnapshot): boolean {
   return links.some(({ state }) => state === "starting" || state === "configuration differs");
 }
 
-function toResult({ snapshot, unfiltered }: AppliedState): ReconcileResult {
+function toResult({ snapshot, unfiltered, subscriptionFailure }: AppliedState): ReconcileResult {
+  if (subscriptionFailure)
+    return {
+      isDone: true,
+      warning: `cannot subscribe to ${snapshot.key}: ${subscriptionFailure.error}`,
+    };
   if (unfiltered === 0) return { isDone: true };
   const warning =
     `${snapshot.key} has 200 filter policies, the SNS limit per topic: ` +

@@ -60,6 +60,8 @@ export interface LinkSnapshot {
   readonly answeredAt?: number | undefined;
   /** When the link first ran, by this broker's clock. */
   readonly ranSince: number | undefined;
+  /** The topics for which the link's state reports a failed subscription. */
+  readonly missingSubscriptions?: LinkRecord["missingSubscriptions"] | undefined;
   /** The peer's demand under this exact key. */
   readonly exact: Stored<RemoteDemandRecord> | undefined;
   /** The peer's demand under wildcards that match the destination. */
@@ -191,6 +193,7 @@ function getLinkStatus(
     state: record?.state,
     answeredAt: record?.answeredAt,
     ranSince: record?.ranSince,
+    missingSubscriptions: record?.missingSubscriptions,
   };
 }
 

@@ -38,6 +38,7 @@ function toCanonicalJson(content: ViewContent): string {
     content.choosy,
     content.virtual,
     content.outages,
+    content.failingSince,
     content.readyAt,
     content.candidates
       .map((candidate) => JSON.stringify(Object.entries(candidate).toSorted()))

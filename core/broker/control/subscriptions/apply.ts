@@ -1,10 +1,12 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { LinkId } from "../../../ids.ts";
-import type { SubscriptionRecord } from "../../../model/records.ts";
+import type { SubscriptionFailure, SubscriptionRecord } from "../../../model/records.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
 import type { StateStore, Stored } from "../../../ports/state.ts";
-import type { Subscriptions } from "../../../ports/subscriptions.ts";
+import { SubscriptionQuotaError, type Subscriptions } from "../../../ports/subscriptions.ts";
+import { describeError } from "../../health/faults.ts";
+import { ConflictError } from "../../state/conflict.ts";
 import { destinationRows, subscriptionRows } from "../../state/rows.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import {
@@ -13,6 +15,7 @@ import {
   diffSubscriptions,
   getSubscriptionId,
   isEstablished,
+  type SubscriptionEffect,
 } from "./diff.ts";
 import { recordRemoval, recordSubscribed, type SubscriptionRowPorts } from "./rows.ts";
 
@@ -24,26 +27,21 @@ export interface SubscriptionPorts extends SubscriptionRowPorts {
   clock(): number;
 }
 
-/** A link for which SNS's Subscribe call failed. */
-export interface SubscribeFailure {
-  readonly link: LinkId;
-  readonly error: Error;
-}
-
 interface Context {
   readonly ports: SubscriptionPorts;
   readonly snapshot: DestinationSnapshot;
   /** Links whose peer is being destroyed. */
   readonly closedLinks: ReadonlySet<LinkId>;
-  readonly failures: SubscribeFailure[];
   readonly now: number;
 }
 
+/** After this many failures in one run, subscriptions that have failed before wait for the next. */
+const maxFailuresPerRun = 5;
+
 /**
- * Creates, updates and removes a topic's SNS subscriptions so that they match `desired`.
- *
- * Subscribe failures for links are returned instead of thrown, so that an unreachable peer does not
- * block local subscribers.
+ * Creates, updates and removes a topic's SNS subscriptions so that they match `desired`. One
+ * subscription's failure does not hold up the others. A subscription that cannot be created has
+ * the reason in its row (`failure`). Other errors are returned. Only `ConflictError` is thrown.
  *
  * Crash window: each row records the intent before SNS is called, so a redelivered event continues
  * where this one stopped.
@@ -53,56 +51,73 @@ export async function applySubscriptionEffects(
   snapshot: DestinationSnapshot,
   desired: readonly DesiredSubscription[],
   now: number,
-): Promise<readonly SubscribeFailure[]> {
+): Promise<readonly Error[]> {
   const closedLinks = new Set(
     snapshot.links.filter(({ closed }) => closed).map(({ connector }) => connector.link),
   );
-  const context: Context = { ports, snapshot, closedLinks, failures: [], now };
-  const rows = subscriptionRows(ports.stateStore, snapshot.key);
+  const context: Context = { ports, snapshot, closedLinks, now };
+  const errors: Error[] = [];
+  let failures = 0;
   for (const step of diffSubscriptions(desired, snapshot.subscriptions, now, closedLinks)) {
-    switch (step.effect) {
-      case "subscribe":
-        await subscribe(context, step.wanted, step.found);
-        break;
-      case "unsubscribe":
-        await unsubscribe(context, step.found);
-        break;
-      case "mark-unwanted":
-        await rows.write(step.found.id, { ...step.found.value, unwantedSince: now }, step.found);
-        break;
-      case "keep":
-        await rows.write(step.found.id, withoutUnwanted(step.found.value), step.found);
-        break;
-      default:
-        step satisfies never;
+    if (failures >= maxFailuresPerRun && step.found?.value.failure) continue;
+    try {
+      if ((await applyEffect(context, step)) === "failed") failures += 1;
+    } catch (error) {
+      if (error instanceof ConflictError) throw error;
+      errors.push(error as Error);
     }
   }
-  return context.failures;
+  return errors;
+}
+
+async function applyEffect(context: Context, step: SubscriptionEffect): Promise<"done" | "failed"> {
+  const { ports, snapshot, now } = context;
+  const rows = subscriptionRows(ports.stateStore, snapshot.key);
+  switch (step.effect) {
+    case "subscribe":
+      return subscribe(context, step.wanted, step.found);
+    case "unsubscribe":
+      await unsubscribe(context, step.found);
+      return "done";
+    case "mark-unwanted":
+      await rows.write(step.found.id, { ...step.found.value, unwantedSince: now }, step.found);
+      return "done";
+    case "keep":
+      await rows.write(step.found.id, withoutUnwanted(step.found.value), step.found);
+      return "done";
+    default:
+      return step satisfies never;
+  }
 }
 
 async function subscribe(
   context: Context,
   desired: DesiredSubscription,
   stored: Stored<SubscriptionRecord> | undefined,
-): Promise<void> {
-  const { ports, snapshot } = context;
-  const { target } = desired;
+): Promise<"done" | "failed"> {
+  const { ports, snapshot, now } = context;
   const previous = stored?.value;
   // Finish the removal first, so that a late Unsubscribe call cannot remove the new subscription.
   // A subscriber that moves to the feed also gives up its SNS subscription.
   if (previous?.arn && (previous.state === "removing" || desired.fed))
     await ports.subscriptions.unsubscribe(previous.arn);
-  if (target.to === "own-queue")
-    await ports.resources.make({ make: "own-queue", queue: target.queue });
 
-  const id = getSubscriptionId(target);
-  const intent = buildIntentRecord(context, desired, previous);
-  const revision = await subscriptionRows(ports.stateStore, snapshot.key).write(id, intent, stored);
-  // Dispatch delivers to a `fed` subscriber itself, so it has no SNS subscription.
-  const result = desired.fed ? {} : await subscribeInSns(context, desired, intent);
-  if (result === "pending") return;
+  const rows = subscriptionRows(ports.stateStore, snapshot.key);
+  const id = getSubscriptionId(desired.target);
+  const intent = {
+    ...buildIntentRecord(context, desired, previous),
+    ...(previous?.failure && { failure: previous.failure }),
+  };
+  const revision = await rows.write(id, intent, stored);
+  const result = await createSubscription(context, desired, intent);
+  if ("error" in result) {
+    const failure = { ...result, since: previous?.failure?.since ?? now, failedAt: now };
+    await rows.write(id, { ...intent, failure }, { revision });
+    return "failed";
+  }
   const subscribed = { ...buildSubscribedRecord(context, desired, previous), ...result };
   await recordSubscribed(ports, snapshot.key, id, subscribed, revision);
+  return "done";
 }
 
 /** Builds the "subscribing" row. Its filter is one that SNS may apply if the next call fails. */
@@ -120,24 +135,26 @@ function buildIntentRecord(
   return filter ? { ...record, filter } : record;
 }
 
-/** Returns "pending" if another account must still confirm, or if the call failed for a link. */
-async function subscribeInSns(
-  { ports: { subscriptions }, snapshot, failures }: Context,
-  { target, filter }: DesiredSubscription,
+/** Creates a client's queue and the SNS subscription. Returns the ARN, or why there is none yet. */
+async function createSubscription(
+  { ports: { resources, subscriptions }, snapshot }: Context,
+  { target, filter, fed }: DesiredSubscription,
   { arn, filter: recordedFilter }: SubscriptionRecord,
-): Promise<{ readonly arn: string } | "pending"> {
+): Promise<Pick<SubscriptionRecord, "arn"> | Pick<SubscriptionFailure, "error" | "isPending">> {
   try {
+    if (target.to === "own-queue") await resources.make({ make: "own-queue", queue: target.queue });
+    // Dispatch delivers to a `fed` subscriber itself, so it has no SNS subscription.
+    if (fed) return {};
     const result =
       arn === undefined ? await subscriptions.subscribe(snapshot.destination, target) : { arn };
+    if (result === "pending")
+      return { error: "the queue's account has not confirmed the subscription", isPending: true };
     // SNS keeps the last policy that was set, so a possible old one must be cleared explicitly.
     const mayHaveOldPolicy = recordedFilter !== undefined || target.to === "link";
-    if (result !== "pending" && (filter || mayHaveOldPolicy))
-      await subscriptions.filter(result.arn, filter?.policy);
+    if (filter || mayHaveOldPolicy) await subscriptions.filter(result.arn, filter?.policy);
     return result;
   } catch (error) {
-    if (target.to !== "link") throw error;
-    failures.push({ link: target.link, error: error as Error });
-    return "pending";
+    return { error: describeError(error) };
   }
 }
 
@@ -169,7 +186,6 @@ async function unsubscribe(context: Context, stored: Stored<SubscriptionRecord>)
   const intent: SubscriptionRecord = { ...stored.value, state: "removing" };
   let revision = await subscriptionRows(ports.stateStore, topic).write(stored.id, intent, stored);
   const result = await resolveArn(context, intent);
-  if (result === "failed") return;
   // Store a recovered ARN, so that an invocation that resubscribes removes this one first.
   if (result.arn !== intent.arn)
     revision = await recordRemoval(ports, topic, stored.id, { ...intent, ...result }, revision);
@@ -179,13 +195,13 @@ async function unsubscribe(context: Context, stored: Stored<SubscriptionRecord>)
 
 /**
  * Finds the ARN to unsubscribe. A row has none if the Subscribe response was lost, and subscribing
- * again returns the same ARN. If that fails for a local queue or a destroyed peer, the subscription
- * is assumed not to exist.
+ * again returns the same ARN. If that fails for a local queue or a destroyed peer, or because the
+ * topic has no room for a new subscription, the subscription is assumed not to exist.
  */
 async function resolveArn(
-  { ports, snapshot, closedLinks, failures }: Context,
+  { ports, snapshot, closedLinks }: Context,
   { arn, fed, target }: SubscriptionRecord,
-): Promise<Pick<SubscriptionRecord, "arn"> | "failed"> {
+): Promise<Pick<SubscriptionRecord, "arn">> {
   if (arn !== undefined) return { arn };
   if (fed) return {};
   try {
@@ -193,8 +209,8 @@ async function resolveArn(
     return result === "pending" ? {} : result;
   } catch (error) {
     if (target.to !== "link" || closedLinks.has(target.link)) return {};
-    failures.push({ link: target.link, error: error as Error });
-    return "failed";
+    if (error instanceof SubscriptionQuotaError) return {};
+    throw error;
   }
 }
 

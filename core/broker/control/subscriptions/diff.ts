@@ -12,6 +12,9 @@ import type { SubscriptionTarget } from "../../../routing/plan.ts";
  */
 export const removalDelayMs = maxHandlerTimeoutMs;
 
+/** How often control checks whether another account has confirmed a subscription. */
+const confirmationCheckMs = 15_000;
+
 /**
  * A subscription that should exist. The feed is a local queue, subscribed to the topic, from which
  * the dispatch function delivers messages in place of SNS.
@@ -43,6 +46,9 @@ export type SubscriptionEffect =
 /**
  * Compares a topic's desired subscriptions with its stored rows and returns the changes to make.
  *
+ * Removals come first, because they make room under SNS's quota. Subscriptions that have failed
+ * before come last, starting with the one that was tried longest ago.
+ *
  * Interrupted changes are repeated. If a row in state "removing" is wanted again, its old ARN is
  * unsubscribed first, so that a late Unsubscribe call cannot remove the new subscription.
  * `closedLinks` are links whose peer is being destroyed.
@@ -61,7 +67,9 @@ export function diffSubscriptions(
   const removals = existing
     .filter(({ id }) => !wantedIds.has(id))
     .flatMap((stored) => planRemoval(stored, now, closedLinks));
-  return [...updates, ...removals];
+  const getFailedAt = ({ found }: SubscriptionEffect): number =>
+    found?.value.failure?.failedAt ?? 0;
+  return [...removals, ...updates.toSorted((a, b) => getFailedAt(a) - getFailedAt(b))];
 }
 
 function planUpdate(
@@ -135,12 +143,13 @@ export function getNextReconcileTime(
 ): number | undefined {
   // 0 stands for a time that does not apply. It is in the past, so the filter below removes it.
   const times = existing.flatMap(
-    ({ value: { state, unwantedSince, effectiveAt, fedUntil = 0, doubtedFrom = 0 } }) => [
+    ({ value: { state, unwantedSince, effectiveAt, fedUntil = 0, doubtedFrom = 0, failure } }) => [
       effectiveAt,
       fedUntil,
       doubtedFrom,
       unwantedSince === undefined ? 0 : unwantedSince + removalDelayMs,
       state === "removing" ? now + removalDelayMs : 0,
+      failure?.isPending ? now + confirmationCheckMs : 0,
     ],
   );
   const future = times.filter((time) => time > now);

@@ -43,13 +43,15 @@ export async function discoverSubscriptions(
   if (!topic) return { destinations: [] };
   const subscriptions = await subscriptionRows(stateStore, key).list();
   const isReplaced = await markReplacedSubscriptions(stateStore, broker.slice, subscriptions);
+  // The tick's discovery is also what retries a failed subscription.
+  const needsRepair = isReplaced || subscriptions.some(({ value }) => value.failure);
   const ownArns = new Set(subscriptions.flatMap(({ value }) => value.arn ?? []));
   const listed = await external
     .list(toDestination(key), [...ownArns])
     .catch((error: Error) => error);
   if (listed instanceof Error)
     return {
-      destinations: isReplaced ? [key] : [],
+      destinations: needsRepair ? [key] : [],
       dropped: `its subscriptions can't be listed: ${listed.message}`,
     };
   const isMissing = await markMissingSubscriptions(stateStore, subscriptions, listed, now);
@@ -72,7 +74,7 @@ export async function discoverSubscriptions(
     const isOutdated = subscriptions.some(({ value }) =>
       isFilterOutdated(value.filter, isFilterable),
     );
-    return { destinations: isOutdated || isReplaced || isMissing ? [key] : [] };
+    return { destinations: isOutdated || needsRepair || isMissing ? [key] : [] };
   }
   const afterReconcile = async (): Promise<void> => {
     const current = await discoveryRows(stateStore).read(key);
@@ -97,8 +99,20 @@ export function listDueDiscoveries(
   // Plain subscriptions are the usual way to consume an existing topic, so it is always due.
   const alwaysDue = new Set(existing.map(({ destination }) => destination));
   const records = new Map(discovered.map(({ id, value }) => [id, value]));
-  return views
-    .filter(({ destination }) => destination.kind === "topic")
+  // Retries are spread over the minute, because SNS may be refusing them for their rate.
+  const retries = views
+    .filter(({ failingSince }) => failingSince !== undefined)
+    .map(({ destination }, index, failing) =>
+      createDiscoveryEvent(
+        self,
+        toDestinationKey(destination),
+        Math.floor((60 * index) / failing.length),
+      ),
+    );
+  const listings = views
+    .filter(
+      ({ destination, failingSince }) => destination.kind === "topic" && failingSince === undefined,
+    )
     .map(({ destination }) => toDestinationKey(destination))
     .map((key) => ({ key, record: records.get(key) ?? neverListed }))
     .filter(({ key, record }) => alwaysDue.has(key) || getNextListingTime(record) <= now)
@@ -107,6 +121,7 @@ export function listDueDiscoveries(
     .map(({ key }, index) =>
       createDiscoveryEvent(self, key, Math.floor(index / listingsPerSecond)),
     );
+  return [...listings, ...retries];
 }
 
 export function createDiscoveryEvent(

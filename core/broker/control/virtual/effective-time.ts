@@ -7,8 +7,8 @@ import {
 import { compileFilter, isPattern } from "../../../destination/filter.ts";
 import { findRules, listSources, type VirtualConfig } from "../../../destination/virtual.ts";
 import type { StateStore } from "../../../ports/state.ts";
-import { destinationRows, subscriptionRows, viewRows } from "../../state/rows.ts";
-import { getSubscriptionId } from "../subscriptions/diff.ts";
+import { destinationRows, viewRows } from "../../state/rows.ts";
+import { readFeedSubscription } from "../subscriptions/lookup.ts";
 
 /**
  * Returns when copying takes effect for a virtual or composite topic, or for a target of one.
@@ -27,9 +27,9 @@ export async function readVirtualEffectiveTime(
   const times = topics.map(async (topic) => {
     const view = await viewRows(stateStore).read(topic);
     if (!view?.value.virtual) return 0;
-    const feed = await subscriptionRows(stateStore, topic).read(getSubscriptionId({ to: "feed" }));
-    if (feed?.value.state !== "subscribed") return Number.POSITIVE_INFINITY;
-    return Math.max(feed.value.effectiveAt, view.value.changedAt + viewPropagationMs);
+    const feed = await readFeedSubscription(stateStore, topic);
+    if (feed?.state !== "subscribed") return Number.POSITIVE_INFINITY;
+    return Math.max(feed.effectiveAt, view.value.changedAt + viewPropagationMs);
   });
   return Math.max(0, ...(await Promise.all(times)));
 }

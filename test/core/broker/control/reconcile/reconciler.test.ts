@@ -122,7 +122,7 @@ describe("while creating one of a destination's resources fails", () => {
     expect(await hintReconciles(b)).toBe(false);
   });
 
-  test("only demand that took effect is acknowledged, and the retry is left to redelivery", async () => {
+  test("only demand that took effect is acknowledged", async () => {
     const {
       refused,
       judge,
@@ -130,8 +130,8 @@ describe("while creating one of a destination's resources fails", () => {
       isJudgedAgain: hintReconciles,
     } = await setUpRemoteDemand("topic://prices");
     refused.add("a:to-c");
-    for (const now of [0, 60_000]) await expect(judge(now)).rejects.toThrow("Rate exceeded");
-    const events = takeEvents().filter(({ event }) => event.event !== "hint");
+    for (const now of [0, 60_000]) expect((await judge(now)).warning).toMatch("Rate exceeded");
+    const events = takeEvents().filter(({ event }) => event.event === "effective");
     expect(events).toMatchObject([
       { to: b, event: { event: "effective", link: "a:to-b", version: 1 } },
     ]);

@@ -138,7 +138,7 @@ describe("applying subscription changes", () => {
       ...sns,
       subscribe: () => Promise.reject(new Error("refused")),
     });
-    expect([errors.map(({ error }) => error.message), await left()]).toMatchObject([failed, rows]);
+    expect([errors.map((error) => error.message), await left()]).toMatchObject([failed, rows]);
   });
 
   const [xOnly, all] = [
@@ -171,8 +171,8 @@ describe("applying subscription changes", () => {
     const { apply, calls, rows, sns } = await setUp();
     await apply([{ target: own, filter: xOnly }]);
     const failing = { ...sns, filter: () => Promise.reject(new Error("throttled")) };
-    await expect(apply([{ target: own }], failing)).rejects.toThrow("throttled");
-    await expect(apply([{ target: own }], failing)).rejects.toThrow("throttled");
+    await apply([{ target: own }], failing);
+    await apply([{ target: own }], failing);
     await apply([{ target: own }]);
     expect([calls.at(-1), (await rows())[0]?.filter]).toEqual(["filter new none", undefined]);
   });
@@ -298,7 +298,7 @@ describe("applying subscription changes", () => {
     await stateStore.write("presence", key, "conn/c1", subscriber, 0);
     await expect(
       reconcileDestination({ ...ports, subscriptions }, broker, key, true, 1_000),
-    ).rejects.toThrow("no queue in-a-to-b");
+    ).resolves.toMatchObject({ warning: expect.stringContaining("no queue in-a-to-b") });
     expect([subscribed, (await stateStore.read("view", "", key))?.value.localSubscribers]).toEqual([
       [own],
       true,
@@ -354,7 +354,7 @@ describe("applying subscription changes", () => {
     const { apply, left, sns } = await setUp({ state: "subscribed", arn: "old" }, own);
     await expect(
       apply([], { ...sns, unsubscribe: () => Promise.reject(new Error("died")) }),
-    ).rejects.toThrow("died");
+    ).resolves.toEqual([new Error("died")]);
     expect(await left()).toMatchObject([{ state: "removing", arn: "old" }]);
   });
 });
@@ -473,7 +473,7 @@ test("the view lists a subscription before SNS is called, so a crash cannot hide
   const subscriptions = { ...ports.subscriptions, subscribe };
   await expect(
     reconcileDestination({ ...ports, subscriptions }, broker, topic, false, 1_000),
-  ).rejects.toThrow("died");
+  ).resolves.toMatchObject({ warning: expect.stringContaining("died") });
   expect(seen).toEqual([["conn.c1"]]);
 });
 

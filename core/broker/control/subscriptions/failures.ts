@@ -1,0 +1,129 @@
+import type { LinkId } from "../../../ids.ts";
+import { withReportedState } from "../../../link/reported-state.ts";
+import type { SubscriptionFailure, SubscriptionRecord } from "../../../model/records.ts";
+import type { StateStore, Stored } from "../../../ports/state.ts";
+import type { SubscriptionTarget } from "../../../routing/plan.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { clearFault, reportFault } from "../../health/faults.ts";
+import { linkRows } from "../../state/rows.ts";
+import type { DestinationSnapshot, LinkSnapshot } from "../shared/snapshot.ts";
+import { isServedByFeed } from "./lookup.ts";
+
+/** A subscription that a topic needs, but that could not be created. */
+export interface FailedSubscription extends SubscriptionFailure {
+  readonly target: SubscriptionTarget;
+}
+
+export interface FailureSummary {
+  readonly failed: readonly FailedSubscription[];
+  /** Since when the topic has lacked a subscription, although not always the same one. */
+  readonly since: number;
+  readonly error: string;
+  /** When to subscribe again. Absent if the next tick is soon enough. */
+  readonly retryAt?: number;
+}
+
+/** Another account normally confirms a subscription within seconds. */
+const maxConfirmationMs = 60_000;
+/** Earlier retries are scheduled as events. Later ones are left to the tick. */
+const quickRetryPeriodMs = 60_000;
+const minRetryMs = 2_000;
+/** Bounds the link's row. Each failing topic is reported again every minute, and so moves up. */
+const maxTopicsPerLink = 20;
+
+/** Summarises a topic's failed subscriptions. `subscriptions` are its rows after this run. */
+export function summarizeFailures(
+  snapshot: DestinationSnapshot,
+  subscriptions: readonly Stored<SubscriptionRecord>[],
+  now: number,
+): FailureSummary | undefined {
+  const failed = listFailedSubscriptions(subscriptions, now);
+  const [first] = failed;
+  if (!first) return undefined;
+  const since = Math.min(
+    snapshot.view?.value.failingSince ?? now,
+    ...failed.map((each) => each.since),
+  );
+  const summary = { failed, since, error: first.error };
+  // SNS is throttling if some retries succeed, so the rest need not wait for the tick.
+  const failedBefore = new Set(
+    snapshot.subscriptions.filter(({ value }) => value.failure).map(({ id }) => id),
+  );
+  if (subscriptions.some(({ id, value }) => failedBefore.has(id) && value.state === "subscribed"))
+    return { ...summary, retryAt: now + minRetryMs };
+  const ageMs = now - since;
+  return ageMs < quickRetryPeriodMs
+    ? { ...summary, retryAt: now + Math.max(minRetryMs, ageMs) }
+    : summary;
+}
+
+function listFailedSubscriptions(
+  subscriptions: readonly Stored<SubscriptionRecord>[],
+  now: number,
+): FailedSubscription[] {
+  return subscriptions.flatMap(({ value: { target, state, unwantedSince, failure } }) => {
+    if (!failure || state !== "subscribing" || unwantedSince !== undefined) return [];
+    if (failure.isPending && now - failure.since < maxConfirmationMs) return [];
+    return [{ ...failure, target }];
+  });
+}
+
+/**
+ * Shows a topic's failed subscriptions in the state of the links that need them, and as a fault.
+ * Withdraws both once the subscriptions exist or are no longer needed.
+ */
+export async function reportFailedSubscriptions(
+  stateStore: StateStore,
+  snapshot: DestinationSnapshot,
+  view: Pick<DestinationView, "destination" | "candidates"> | undefined,
+  summary: FailureSummary | undefined,
+  now: number,
+): Promise<void> {
+  const { key } = snapshot;
+  const failed = summary?.failed ?? [];
+  const isAffected = (link: LinkId): boolean =>
+    failed.some(({ target }) => {
+      if (target.to === "feed") return view !== undefined && isServedByFeed(view, link);
+      return target.to === "link" && target.link === link;
+    });
+  const affected = snapshot.links.filter(({ connector }) => isAffected(connector.link));
+  for (const link of snapshot.links)
+    await updateLink(stateStore, snapshot, link, affected.includes(link), now);
+
+  const id = `subscribe|${key}`;
+  if (summary) {
+    const { error, since } = summary;
+    const what = `cannot subscribe ${describeSubscribers(affected, failed)} to a topic`;
+    await reportFault(stateStore, { id, what, resource: key, error, since }, now);
+  } else if (snapshot.view?.value.failingSince !== undefined) await clearFault(stateStore, id);
+}
+
+async function updateLink(
+  stateStore: StateStore,
+  { key }: DestinationSnapshot,
+  { connector, missingSubscriptions = [] }: LinkSnapshot,
+  isMissing: boolean,
+  now: number,
+): Promise<void> {
+  if (missingSubscriptions.includes(key) === isMissing) return;
+  if (isMissing && missingSubscriptions.length >= maxTopicsPerLink) return;
+  const stored = await linkRows(stateStore).read(connector.link);
+  if (!stored) return;
+  const { missingSubscriptions: current = [], ...record } = stored.value;
+  const topics = current.filter((topic) => topic !== key);
+  if (isMissing) topics.push(key);
+  const next = topics.length > 0 ? { ...record, missingSubscriptions: topics } : record;
+  const reported = withReportedState(stored.value, next, connector, now);
+  await linkRows(stateStore).write(connector.link, reported, stored);
+}
+
+function describeSubscribers(
+  links: readonly LinkSnapshot[],
+  failed: readonly FailedSubscription[],
+): string {
+  const parts = links.map(({ connector }) => `link ${connector.link}`);
+  const clients = failed.filter(({ target }) => target.to === "own-queue").length;
+  if (clients > 0) parts.push(clients === 1 ? "1 client" : `${clients} clients`);
+  if (failed.some(({ target }) => target.to === "feed")) parts.push("its feed queue");
+  return parts.join(", ");
+}
