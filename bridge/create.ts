@@ -3,6 +3,7 @@ import { hash, randomUUID } from "node:crypto";
 import * as z from "zod";
 import { markCoveredTopics, maxMeshTopics } from "../core/config/bridge-mesh.ts";
 import { readKey } from "../core/config/validation/raw-input.ts";
+import type { BridgeHealth } from "../core/jms-bridge/runner/health.ts";
 import type { BridgeEnds, BridgeEvent, BridgeHost } from "../core/jms-bridge/runner/ports.ts";
 import { BridgeConfigurationError } from "../core/jms-bridge/runner/provider.ts";
 import { BridgeRunner } from "../core/jms-bridge/runner/runner.ts";
@@ -35,6 +36,7 @@ export interface StandaloneBridge extends AsyncDisposable {
   readonly state: BridgeStateName;
   /** The cause of the current outage, if the bridge is `retrying` or has `failed`. */
   readonly lastError: string | undefined;
+  readonly health: BridgeHealth;
   readonly counters: BridgeCounters;
   readonly settings: BridgeSettings;
   /** Resolves after the first attempt to connect, even if that failed. `state` tells which. */
@@ -99,6 +101,9 @@ export function createJmsBridge(options: JmsBridgeOptions): StandaloneBridge {
     },
     get lastError() {
       return runner.state.lastError;
+    },
+    get health() {
+      return runner.health;
     },
     get counters() {
       return runner.counters;

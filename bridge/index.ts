@@ -1,5 +1,6 @@
 // The public API of `spanmq/bridge`.
 
+export type { BridgeHealth } from "../core/jms-bridge/runner/health.ts";
 export type {
   BridgeBody,
   BridgeMessage,
@@ -11,6 +12,7 @@ export {
   BridgeConfigurationError,
   type ConnectContext,
   type DeadLetterCause,
+  type DeliveryLimit,
   type SourceConnection,
   type SourceContext,
   type SourceDelivery,

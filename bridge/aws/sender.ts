@@ -66,7 +66,7 @@ export function createSender(options: SenderOptions): TargetConnection {
     pipelined: !options.isFifo,
     send: (messages) => limit(sendInOrder, messages),
     // A large FIFO batch needs many calls in a row. It may go on for as long as AWS responds.
-    isBlocked: () => Date.now() - lastResponseAt < sendCallLimits.requestTimeout,
+    isProgressing: () => Date.now() - lastResponseAt < sendCallLimits.requestTimeout,
     async close() {
       isClosed = true;
       options.close();

@@ -65,27 +65,10 @@ describe("a full target", () => {
     );
     world.produce(1, 50);
     await world.runFor(59_000);
-    expect([world.bridge.state, world.listDelivered()]).toEqual(["running", listNumbers(1, 7)]);
+    expect([world.bridge.state, world.listDelivered()]).toEqual(["retrying", listNumbers(1, 7)]);
     await advance(10_000);
     expect(world.listDelivered()).toEqual(listNumbers(1, 50));
     expect(world.events.filter(({ event }) => event === "target-full")).toHaveLength(1);
-  });
-
-  test("may block a send for longer than the timeout", async () => {
-    const connection = {
-      deduplicates: false,
-      pipelined: true,
-      send: hang,
-      isBlocked: () => true,
-      close: async () => {},
-    };
-    const world = aBridge({
-      maxRetries: 0,
-      target: { address: "full", connect: async () => connection },
-    });
-    world.produce(1, 1);
-    await world.runFor(600_000);
-    expect(world.bridge.state).toBe("running");
   });
 });
 

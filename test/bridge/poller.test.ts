@@ -1,6 +1,10 @@
-import { expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { nodeHost } from "../../bridge/create.ts";
-import { BridgeConfigurationError, type BridgeSettings } from "../../bridge/index.ts";
+import {
+  BridgeConfigurationError,
+  type BridgeSettings,
+  type TargetResult,
+} from "../../bridge/index.ts";
 import {
   type PollerPorts,
   type PollLease,
@@ -105,8 +109,65 @@ test("continues when the lease of a crashed poll expires", async () => {
   expect(poller.listDelivered()).toEqual([1]);
 });
 
-function aPoller(settings: Partial<BridgeSettings> = {}, target: EndOptions = {}) {
-  const fixture = aBridge(settings, { target });
+describe("with a source that limits deliveries", () => {
+  function aLimitedPoller(result: TargetResult, discards = true) {
+    const beforeStore = vi.fn((): TargetResult | undefined => result);
+    const source = { deliveryLimit: { max: 20, discards }, refusesDeadLetter: () => true };
+    const poller = aPoller({ failureRetryInterval: 5_000 }, { beforeStore }, source);
+    poller.produce(1, 3);
+    return {
+      ...poller,
+      repair: () => beforeStore.mockReturnValue(undefined),
+      async pollFor(minutes: number): Promise<void> {
+        for (let minute = 0; minute < minutes; minute++) await poller.poll();
+      },
+    };
+  }
+
+  const outages = [
+    { status: "failed", detail: "AccessDenied" },
+    { status: "full", detail: "no room" },
+  ] as const;
+  const tooLarge = { status: "rejected", reason: "too-large", detail: "2 MB" } as const;
+
+  test.for(outages)("recovers by itself after an hour of $status sends", async (result) => {
+    const poller = aLimitedPoller(result);
+    await poller.pollFor(60);
+    expect(await poller.readState()).toMatchObject({ phase: "retrying" });
+    poller.repair();
+    await poller.pollFor(32);
+    expect(poller.listDelivered()).toEqual([1, 2, 3]);
+  });
+
+  test.for([...outages, tooLarge])(
+    "fails before $status sends use the last delivery",
+    async (result) => {
+      const poller = aLimitedPoller(result);
+      await poller.pollFor(9 * 60);
+      expect(await poller.readState()).toMatchObject({
+        phase: "failed",
+        lastError: expect.stringMatching(`19 of its 20 deliveries.*${result.detail}`),
+      });
+      poller.repair();
+      await poller.command("start");
+      await poller.poll();
+      expect(poller.listDelivered()).toEqual([1, 2, 3]);
+    },
+  );
+
+  test("leaves a stranded message to a source that dead-letters it at the limit", async () => {
+    const poller = aLimitedPoller(tooLarge, false);
+    await poller.pollFor(22);
+    expect([(await poller.readState()).phase, poller.listWaiting()]).toEqual(["running", []]);
+  });
+});
+
+function aPoller(
+  settings: Partial<BridgeSettings> = {},
+  target: EndOptions = {},
+  source: EndOptions = {},
+) {
+  const fixture = aBridge(settings, { source, target });
   const store = createMemoryStore();
   const ports: PollerPorts = {
     host: nodeHost,

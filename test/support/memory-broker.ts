@@ -2,6 +2,7 @@ import {
   type BridgeMessage,
   type ConnectContext,
   createMessageFilter,
+  type DeliveryLimit,
   type SourceConnection,
   type SourceContext,
   type SourceProvider,
@@ -15,6 +16,7 @@ interface Entry {
   readonly message: BridgeMessage;
   readonly availableAt: number;
   holder?: Link | undefined;
+  deliveryLimit?: DeliveryLimit;
 }
 
 interface Link {
@@ -30,7 +32,11 @@ export interface EndOptions {
   readonly latencyMs?: number;
   readonly deduplicates?: boolean;
   readonly pipelined?: boolean;
+  /** A source removes a message instead of delivering it more often than this. */
+  readonly deliveryLimit?: Omit<DeliveryLimit, "count">;
   onConnect?(): unknown;
+  beforeReceive?(): unknown;
+  refusesDeadLetter?(): boolean;
   /** A result replaces storing the message. */
   beforeStore?(message: TargetMessage): TargetResult | undefined;
   afterStore?(message: TargetMessage): void;
@@ -142,11 +148,17 @@ export class MemoryBroker {
       await travel(options);
     };
     return {
-      receive: (maxMessages) => this.#receive(queue, link, matches, maxMessages),
+      receive: async (maxMessages) => {
+        if (options.beforeReceive) await options.beforeReceive();
+        const entries = await this.#receive(queue, link, matches, maxMessages);
+        return this.#countDeliveries(queue, entries, options);
+      },
       acknowledge,
       deadLetter: async (entry) => {
+        if (options.refusesDeadLetter?.()) return false;
         await acknowledge([entry]);
         this.#getQueue("queue://DLQ").push({ ...entry, holder: undefined });
+        return true;
       },
       close: async () => this.#close(link),
     };
@@ -170,6 +182,16 @@ export class MemoryBroker {
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
     return [];
+  }
+
+  /** Returns the entries that are within the limit, and removes the others. */
+  #countDeliveries(queue: string, entries: Entry[], { deliveryLimit }: EndOptions): Entry[] {
+    if (!deliveryLimit) return entries;
+    for (const entry of entries)
+      entry.deliveryLimit = { ...deliveryLimit, count: (entry.deliveryLimit?.count ?? 0) + 1 };
+    const isOverLimit = (entry: Entry) => (entry.deliveryLimit?.count ?? 0) > deliveryLimit.max;
+    this.#remove(queue, isOverLimit);
+    return entries.filter((entry) => !isOverLimit(entry));
   }
 
   async #connectTarget(

@@ -2,6 +2,7 @@ import type { BridgeEnds, BridgeEvent, BridgeHost } from "../runner/ports.ts";
 import { BridgeRunner } from "../runner/runner.ts";
 import type { BridgeSettings } from "../runner/settings.ts";
 import { type BridgeCounters, isActive, zeroCounters } from "../state.ts";
+import { planReturn } from "./delivery-limit.ts";
 import { type BridgeRecord, type BridgeStore, withFailure, withRecovery } from "./record.ts";
 
 /** Admits one reader at a time. That keeps the order, and a durable subscription requires it. */
@@ -93,6 +94,9 @@ class Poll {
   #sentCount = 0;
   #hasAttempted = false;
   #hadProblem = false;
+  /** The last failure, unless the target has accepted a message since. */
+  #outage: string | undefined;
+  #strandedCause: string | undefined;
 
   constructor(ports: PollerPorts) {
     this.#ports = ports;
@@ -106,6 +110,7 @@ class Poll {
 
   async run({ endsAt, isCancelled }: PollPeriod): Promise<void> {
     const { host } = this.#ports;
+    let isComplete = false;
     void this.#runner.start();
     try {
       // Even a short period waits for its first attempt, so that a silent broker is reported.
@@ -118,12 +123,31 @@ class Poll {
         const { state } = await this.#save();
         if (!isActive(state) || isCancelled() || this.#runner.state.phase === "failed") return;
       }
-      // An idle bridge has no send with which to prove that an outage is over.
-      if (!this.#hadProblem) this.#changes.push((record) => withRecovery(record, true));
+      isComplete = true;
     } finally {
       await this.#runner.stop();
+      // An idle bridge has no send with which to prove that an outage is over.
+      if (isComplete && !this.#hadProblem)
+        this.#changes.push((record) => withRecovery(record, true));
+      this.#protectReturnedMessages();
       await this.#save();
     }
+  }
+
+  #protectReturnedMessages(): void {
+    this.#recordSends();
+    const plan = planReturn(this.#runner.unacknowledged, {
+      outage: this.#outage,
+      strandedCause: this.#strandedCause,
+      hasSent: this.#sentCount > 0,
+    });
+    if (plan.action === "fail") this.#recordFailure("unavailable", plan.why, 0);
+    if (plan.action !== "wait") return;
+    const retryAt = this.#ports.host.now() + plan.delayMs;
+    this.#changes.push((record) => ({
+      ...record,
+      retryAt: Math.max(retryAt, record.retryAt ?? 0),
+    }));
   }
 
   #recordEvent(event: BridgeEvent): void {
@@ -131,6 +155,7 @@ class Poll {
     this.#recordSends();
     if (event.event === "failure") this.#recordFailure("unavailable", event.detail, maxRetries);
     if (event.event === "target-full") this.#recordFailure("full", event.detail, maxRetries);
+    if (event.event === "stranded") this.#strandedCause = `${event.reason}: ${event.detail}`;
     if (event.event !== "state") return;
     this.#hasAttempted = true;
     if (event.state === "running") this.#changes.push((record) => withRecovery(record, false));
@@ -143,6 +168,7 @@ class Poll {
     const { host, settings } = this.#ports;
     const now = host.now();
     this.#hadProblem = true;
+    this.#outage = why;
     this.#changes.push((record) => ({
       ...withFailure(record, { kind, why }, maxRetries, now),
       ...(kind === "unavailable" && { retryAt: now + settings.failureRetryInterval }),
@@ -151,8 +177,10 @@ class Poll {
 
   #recordSends(): void {
     const { messageCount } = this.#runner.counters;
-    if (messageCount > this.#sentCount) this.#changes.push((record) => withRecovery(record, true));
+    if (messageCount === this.#sentCount) return;
+    this.#changes.push((record) => withRecovery(record, true));
     this.#sentCount = messageCount;
+    this.#outage = undefined;
   }
 
   /** Returns the current record. The store skips the write if nothing has changed. */

@@ -13,8 +13,16 @@ import { type Transfer, toDeadLetter, toUnmatchedMessage } from "./transfer.ts";
 type SideEnd = "deadLetters" | "unmatched";
 type FinalResult = Extract<TargetResult, { status: "accepted" | "rejected" }>;
 
-/** A source keeps stranded messages in memory, so their number needs a limit. */
+interface Stranded {
+  readonly cause: DeadLetterCause;
+  /** When to try the dead-letter queues again, in epoch milliseconds. */
+  retryAt: number;
+}
+
+/** Stranded messages stay in memory, so they need limits. */
 const maxStrandedMessages = 100;
+const maxStrandedBytes = 256 * 2 ** 20;
+const strandedRetryMs = 60_000;
 
 /**
  * Handles the messages that do not go to the target. Its methods throw if the session ends first.
@@ -27,7 +35,7 @@ export class Diverter {
   readonly #connections: Connections;
   readonly #held: HeldMessages;
   readonly #lastSends = new Map<SideEnd, Promise<unknown>>();
-  #strandedCount = 0;
+  readonly #stranded = new Map<Transfer, Stranded>();
 
   constructor(
     context: RunnerContext,
@@ -48,9 +56,26 @@ export class Diverter {
     const isStored =
       result?.status === "accepted" || (await this.#deadLetterAtSource(transfer, cause));
     if (!isStored) return this.#strand(transfer, cause);
+    this.#stranded.delete(transfer);
     counters.deadLetterCount += 1;
     emit({ event: "dead-lettered", messageId: transfer.message.id, ...cause });
     await this.#held.complete([transfer]);
+  }
+
+  listStranded(): DeadLetterCause[] {
+    return [...this.#stranded.values()].map(({ cause }) => cause);
+  }
+
+  /** Starts one attempt for each stranded message that is due. */
+  retryStranded(): Promise<void>[] {
+    const now = this.#context.host.now();
+    const retries: Promise<void>[] = [];
+    for (const [transfer, stranded] of this.#stranded) {
+      if (stranded.retryAt > now || stranded.cause.reason === "incomplete") continue;
+      stranded.retryAt = Number.POSITIVE_INFINITY;
+      retries.push(this.deadLetter(transfer, stranded.cause));
+    }
+    return retries;
   }
 
   /** Between two queues, an echo can be the only copy of its message. */
@@ -95,22 +120,25 @@ export class Diverter {
     return true;
   }
 
-  /** Leaves a message unacknowledged, so that it returns to the source when the session ends. */
+  /** Leaves a message unacknowledged, so that it returns to the source when that disconnects. */
   #strand(transfer: Transfer, cause: DeadLetterCause): void {
     this.#held.drop([transfer]);
     if (transfer.isRemoved) {
       reportLoss(this.#context, 1, `${cause.reason}: ${cause.detail}`);
       return;
     }
-    this.#context.emit({ event: "stranded", messageId: transfer.message.id, ...cause });
-    this.#strandedCount += 1;
-    if (this.#strandedCount < maxStrandedMessages) return;
+    const { emit, host } = this.#context;
+    if (!this.#stranded.has(transfer))
+      emit({ event: "stranded", messageId: transfer.message.id, ...cause });
+    this.#stranded.set(transfer, { cause, retryAt: host.now() + strandedRetryMs });
+    const bytes = [...this.#stranded.keys()].reduce((sum, each) => sum + each.bytes, 0);
+    if (this.#stranded.size < maxStrandedMessages && bytes < maxStrandedBytes) return;
     const advice =
       cause.reason === "incomplete"
         ? cause.detail
         : "set `deadLetters` to a target that accepts them";
     throw new BridgeConfigurationError(
-      `${maxStrandedMessages} undeliverable messages remain at the source: ${advice}`,
+      `${this.#stranded.size} undeliverable messages remain at the source: ${advice}`,
     );
   }
 

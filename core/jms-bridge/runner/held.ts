@@ -1,5 +1,5 @@
+import type { LentSource } from "./kept-source.ts";
 import type { RunnerContext } from "./ports.ts";
-import type { SourceConnection } from "./provider.ts";
 import type { Session } from "./session.ts";
 import { getMaxInFlight } from "./settings.ts";
 import type { Transfer } from "./transfer.ts";
@@ -11,17 +11,21 @@ const firstReceiveLimit = 10;
 export class HeldMessages {
   readonly #context: RunnerContext;
   readonly #session: Session;
-  readonly #source: SourceConnection;
+  readonly #source: LentSource;
   readonly #transfers = new Set<Transfer>();
   readonly #byKey = new Map<string, Transfer>();
   #bytes = 0;
   /** The size of the largest recent message. It decays with each smaller one. */
   #expectedBytes: number | undefined;
 
-  constructor(context: RunnerContext, session: Session, source: SourceConnection) {
+  constructor(context: RunnerContext, session: Session, source: LentSource) {
     this.#context = context;
     this.#session = session;
     this.#source = source;
+  }
+
+  get count(): number {
+    return this.#transfers.size;
   }
 
   get freeBytes(): number {
@@ -73,6 +77,7 @@ export class HeldMessages {
     for (const transfer of transfers) this.#forgetKey(transfer);
     try {
       await this.acknowledge(transfers);
+      if (transfers.length > 0) this.#context.health.lastProgressAt = this.#context.host.now();
     } finally {
       this.drop(transfers);
     }

@@ -3,7 +3,7 @@ import { Diverter } from "./diverter.ts";
 import { HeldMessages, reportLoss } from "./held.ts";
 import type { TransferHistory } from "./history.ts";
 import type { RunnerContext } from "./ports.ts";
-import type { SourceDelivery, TargetResult } from "./provider.ts";
+import type { DeadLetterCause, SourceDelivery, TargetResult } from "./provider.ts";
 import type { Connections, Session } from "./session.ts";
 import { SharedTarget } from "./shared-target.ts";
 import { createTransfer, isLooping, type Transfer, toTargetMessage } from "./transfer.ts";
@@ -75,6 +75,15 @@ export class Pipeline {
     this.#window = startsSlowly ? 1 : Number.POSITIVE_INFINITY;
   }
 
+  /** The messages that the session holds, not counting stranded ones. */
+  get heldCount(): number {
+    return this.#held.count;
+  }
+
+  get stranded(): readonly DeadLetterCause[] {
+    return this.#diverter.listStranded();
+  }
+
   /** Runs until the session ends, and closes it. `unsent` comes from the previous session. */
   async run(unsent: readonly Transfer[]): Promise<PipelineResult> {
     const session = this.#session;
@@ -108,6 +117,12 @@ export class Pipeline {
       if (isActive || this.#fullCount === 0) this.#sendReadyBatches();
     }
     this.#session.monitor.notify();
+  }
+
+  /** Tries again to dead-letter the stranded messages that are due. */
+  retryStranded(): void {
+    if (this.#session.isEnding || this.#context.isPaused()) return;
+    for (const retry of this.#diverter.retryStranded()) this.#track(retry);
   }
 
   #adopt(unsent: readonly Transfer[]): void {
@@ -282,7 +297,7 @@ export class Pipeline {
   #handleInDoubt(inDoubt: readonly Transfer[]): void {
     this.#hasSendFailed = true;
     if (!this.#isAtMostOnce) {
-      // The source redelivers them in the next session.
+      // The source offers them again in the next session.
       for (const transfer of inDoubt) this.#history.recordFailure(transfer);
       return;
     }

@@ -1,5 +1,6 @@
 import type { Audit } from "../../delivery/audit.ts";
 import type { BridgeCounters, BridgeStateName } from "../state.ts";
+import type { HealthTracker } from "./health.ts";
 import type { DeadLetterCause, SourceProvider, TargetProvider } from "./provider.ts";
 import type { BridgeSettings } from "./settings.ts";
 
@@ -54,6 +55,7 @@ export interface RunnerContext {
   readonly ends: BridgeEnds;
   settings: BridgeSettings;
   readonly counters: Record<keyof BridgeCounters, number>;
+  readonly health: HealthTracker;
   /** Never throws. */
   emit(event: BridgeEvent): void;
   isPaused(): boolean;

@@ -2,8 +2,8 @@ import type { QualityOfService } from "../../delivery/quality-of-service.ts";
 import type { BridgeMessage, TargetMessage } from "./message.ts";
 
 // Providers replace the connection and destination factories of the Artemis JMS bridge. The bridge
-// owns timeouts, retries and reconnection. When a call throws or times out, the bridge closes both
-// connections and opens new ones.
+// owns timeouts, retries and reconnection. When a call throws or times out, the bridge closes its
+// connections and opens new ones. It keeps the source's connection if another end has failed.
 
 export interface ConnectContext {
   readonly bridgeName: string;
@@ -57,6 +57,16 @@ export interface SourceDelivery {
    * different destinations are never duplicates of each other.
    */
   readonly destination?: string;
+  /** Set if the source gives up on a message that it has delivered too often. */
+  readonly deliveryLimit?: DeliveryLimit;
+}
+
+export interface DeliveryLimit {
+  /** The deliveries of this message so far, including this one. */
+  readonly count: number;
+  readonly max: number;
+  /** True if the source may discard the message at the limit, rather than dead-letter it. */
+  readonly discards: boolean;
 }
 
 export interface DeadLetterCause {
@@ -135,8 +145,10 @@ export interface TargetConnection {
    * may withdraw a message that flow control holds up, and report it as `full`.
    */
   send(messages: readonly TargetMessage[], maxBlockedMs?: number): Promise<readonly TargetResult[]>;
-  /** True while flow control holds up a `send`. The bridge then waits instead of timing out. */
+  /** True while flow control holds up a `send`. The bridge then waits, and reports a full target. */
   isBlocked?(): boolean;
+  /** True while a long `send` is making progress. The bridge then waits instead of timing out. */
+  isProgressing?(): boolean;
   /** Disconnects. A pending `send` must return or throw. Safe to call twice. */
   close(): Promise<void>;
 }

@@ -4,16 +4,19 @@ import {
   applyRecovery,
   type BridgeCounters,
   type BridgeState,
+  type BridgeStateName,
   getStateName,
   isStarted,
   runningState,
   zeroCounters,
 } from "../state.ts";
+import { type BridgeHealth, HealthTracker } from "./health.ts";
 import { reportLoss } from "./held.ts";
 import { TransferHistory } from "./history.ts";
 import { Pipeline } from "./pipeline.ts";
 import type { BridgeEnds, BridgeEvent, BridgeHost, RunnerContext } from "./ports.ts";
-import { type Connections, Session, type SessionFailure } from "./session.ts";
+import type { SourceDelivery } from "./provider.ts";
+import { type Connections, describeEnd, Session, type SessionFailure } from "./session.ts";
 import type { BridgeSettings } from "./settings.ts";
 import type { Transfer } from "./transfer.ts";
 import { Monitor } from "./waiting.ts";
@@ -23,7 +26,10 @@ interface Run {
   isEnding: boolean;
   hasAttempted: boolean;
   unsent: readonly Transfer[];
+  cancelCheck?: () => void;
 }
+
+const checkIntervalMs = 1_000;
 
 /** Runs a JMS bridge in this process. It opens one session after another, and keeps the state. */
 export class BridgeRunner {
@@ -31,6 +37,7 @@ export class BridgeRunner {
   readonly #history: TransferHistory;
   readonly #monitor: Monitor;
   #state: BridgeState = applyCommand(runningState, "stop");
+  #announcedState: BridgeStateName | undefined = "stopped";
   #run: Run | undefined;
   #session: Session | undefined;
   #pipeline: Pipeline | undefined;
@@ -45,13 +52,40 @@ export class BridgeRunner {
     emit: (event: BridgeEvent) => void,
   ) {
     const isPaused = (): boolean => this.#state.paused;
-    this.#context = { host, ends, settings, counters: { ...zeroCounters }, emit, isPaused };
+    const counters = { ...zeroCounters };
+    const health = new HealthTracker({
+      now: () => host.now(),
+      describeEnd: (end) => describeEnd(ends, end),
+      onFull: (detail) => emit({ event: "target-full", detail }),
+    });
+    this.#context = { host, ends, settings, counters, health, emit, isPaused };
     this.#history = new TransferHistory(this.#context);
     this.#monitor = new Monitor(host);
   }
 
+  /** A connected bridge that an end holds up is `retrying` too, but uses none of its retries. */
   get state(): BridgeState {
-    return this.#state;
+    if (this.#state.phase !== "running") return this.#state;
+    const lastError = this.#context.health.findProblem();
+    return lastError === undefined ? this.#state : { ...this.#state, phase: "retrying", lastError };
+  }
+
+  get health(): BridgeHealth {
+    const { failureCount, lastProgressAt } = this.#context.health;
+    const problem = this.#findProblem();
+    return {
+      isHealthy: problem === undefined,
+      problem,
+      inFlightCount: this.#countInFlight(),
+      strandedCount: this.#pipeline?.stranded.length ?? 0,
+      failureCount,
+      lastProgressAt,
+    };
+  }
+
+  /** The messages that the bridge holds unacknowledged, or has returned with its last disconnect. */
+  get unacknowledged(): readonly SourceDelivery[] {
+    return [...(this.#session?.source?.unacknowledged ?? [])];
   }
 
   get counters(): BridgeCounters {
@@ -79,7 +113,7 @@ export class BridgeRunner {
     this.#isStartWanted = false;
     if (!this.#run) return this.#setState(applyCommand(this.#state, "stop"));
     this.#run.isEnding = true;
-    this.#session?.end();
+    this.#session?.stop();
     this.#monitor.notify();
     await this.whenStopped();
   }
@@ -103,13 +137,49 @@ export class BridgeRunner {
     const run: Run = { isEnding: false, hasAttempted: false, unsent: [] };
     this.#run = run;
     this.#state = applyCommand(this.#state, "start");
+    this.#announcedState = undefined;
+    this.#context.health.forgetOutage();
+    this.#scheduleCheck(run);
     void this.#runSessions(run);
     return run;
+  }
+
+  /** A stall raises no event of its own, so the runner looks for one regularly. */
+  #scheduleCheck(run: Run): void {
+    run.cancelCheck = this.#context.host.schedule(checkIntervalMs, () => {
+      this.#scheduleCheck(run);
+      if (!this.#pipeline) return;
+      this.#context.health.check(this.#pipeline.heldCount);
+      this.#pipeline.retryStranded();
+      this.#announceState();
+    });
+  }
+
+  #findProblem(): string | undefined {
+    const { state } = this;
+    const name = getStateName(state);
+    if (name === "paused") return undefined;
+    if (name === "stopped") return "the bridge is stopped";
+    if (name !== "running") return state.lastError ?? `the bridge is ${name}`;
+    if (!this.#run?.hasAttempted) return "the bridge is connecting";
+    const stranded = this.#pipeline?.stranded ?? [];
+    const [first] = stranded;
+    if (!first) return undefined;
+    const subject = stranded.length === 1 ? "1 message is" : `${stranded.length} messages are`;
+    return `${subject} stranded at the source (${first.reason}: ${first.detail})`;
+  }
+
+  #countInFlight(): number {
+    if (this.#pipeline) return this.#pipeline.heldCount + this.#pipeline.stranded.length;
+    const source = this.#session?.source;
+    const keptCount = source && !source.isClosed ? source.unacknowledged.size : 0;
+    return keptCount + (this.#run?.unsent.length ?? 0);
   }
 
   async #runSessions(run: Run): Promise<void> {
     while (!run.isEnding) {
       const failedState = await this.#runSession(run);
+      if (!isStarted(failedState)) await this.#session?.closeSource();
       if (run.isEnding) break;
       run.hasAttempted = true;
       this.#setState({ ...failedState, paused: this.#state.paused });
@@ -117,6 +187,8 @@ export class BridgeRunner {
       const { failureRetryInterval } = this.settings;
       await this.#monitor.waitUntil(() => run.isEnding, failureRetryInterval);
     }
+    if (run.isEnding) await this.#session?.closeSource();
+    run.cancelCheck?.();
     reportLoss(this.#context, run.unsent.length, "the bridge stopped before it could send them");
     this.#run = undefined;
     this.#setState(run.isEnding ? applyCommand(this.#state, "stop") : this.#state);
@@ -124,13 +196,14 @@ export class BridgeRunner {
 
   /** Returns the state that follows from the session's failure. */
   async #runSession(run: Run): Promise<BridgeState> {
-    const session = new Session(this.#context);
+    const session = new Session(this.#context, this.#session?.source);
     this.#session = session;
     const stateBefore = this.#state;
     const connections = await session.connect();
     const hasRecovered = connections && (await this.#moveMessages(run, session, connections));
     await session.close();
     if (run.isEnding || !session.failure) return this.#state;
+    this.#context.health.failureCount += 1;
     this.#context.emit({ event: "failure", detail: session.failure.detail });
     // A target that connects but fails every send is still in the same outage.
     return this.#applyFailure(hasRecovered ? this.#state : stateBefore, session.failure);
@@ -140,7 +213,7 @@ export class BridgeRunner {
   async #moveMessages(run: Run, session: Session, connections: Connections): Promise<boolean> {
     this.#warnIfDuplicatesPossible(connections);
     this.#state = applyRecovery(this.#state);
-    this.#context.emit({ event: "state", state: getStateName(this.#state) });
+    this.#announceState();
     run.hasAttempted = true;
     this.#monitor.notify();
     this.#pipeline = new Pipeline(this.#context, session, connections, this.#history);
@@ -166,9 +239,14 @@ export class BridgeRunner {
   }
 
   #setState(state: BridgeState): void {
-    const hasChanged = getStateName(state) !== getStateName(this.#state);
     this.#state = state;
-    if (hasChanged) this.#context.emit({ event: "state", state: getStateName(state) });
+    this.#announceState();
     this.#monitor.notify();
+  }
+
+  #announceState(): void {
+    const state = getStateName(this.state);
+    if (state !== this.#announcedState) this.#context.emit({ event: "state", state });
+    this.#announcedState = state;
   }
 }

@@ -1,9 +1,10 @@
+import type { EndName } from "./health.ts";
+import { KeptSource, type LentSource } from "./kept-source.ts";
 import type { TargetMessage } from "./message.ts";
-import type { RunnerContext } from "./ports.ts";
+import type { BridgeEnds, RunnerContext } from "./ports.ts";
 import {
   BridgeConfigurationError,
   type ConnectContext,
-  type SourceConnection,
   type SourceContext,
   type TargetConnection,
   type TargetProvider,
@@ -13,15 +14,14 @@ import { getMaxInFlight } from "./settings.ts";
 import { CallGuard, Monitor } from "./waiting.ts";
 
 export interface Connections {
-  readonly source: SourceConnection;
+  readonly source: LentSource;
   readonly target: TargetConnection;
   readonly deadLetters: TargetConnection | undefined;
   readonly unmatched: TargetConnection | undefined;
 }
 
-export type EndName = keyof Connections | "store" | "routeStore";
-
 export interface SessionFailure {
+  readonly end: EndName;
   readonly detail: string;
   /** True if reconnecting cannot help. */
   readonly isPermanent: boolean;
@@ -38,18 +38,26 @@ export class Session {
   readonly #context: RunnerContext;
   readonly #calls: CallGuard;
   readonly #opened: Closable[] = [];
+  #source: KeptSource | undefined;
   #failure: SessionFailure | undefined;
   #isConnected = false;
   #isEnding = false;
+  #isStopping = false;
 
-  constructor(context: RunnerContext) {
+  /** @param source The source of the previous session, which this one uses if it can. */
+  constructor(context: RunnerContext, source: KeptSource | undefined) {
     this.#context = context;
+    this.#source = source;
     this.monitor = new Monitor(context.host);
     this.#calls = new CallGuard(context.host);
   }
 
   get failure(): SessionFailure | undefined {
     return this.#failure;
+  }
+
+  get source(): KeptSource | undefined {
+    return this.#source;
   }
 
   get isEnding(): boolean {
@@ -71,11 +79,11 @@ export class Session {
         typeof ends.unmatched === "object"
           ? await this.#openTarget("unmatched", ends.unmatched)
           : undefined;
-      const source = await this.#open("source", (context) =>
-        ends.source.connect(this.#toSourceContext(context)),
-      );
+      const source = await this.#openSource();
       this.#isConnected = true;
-      return this.#isEnding ? undefined : { source, target, deadLetters, unmatched };
+      if (this.#isEnding) return undefined;
+      this.#context.health.recordConnected();
+      return { source, target, deadLetters, unmatched };
     } catch (error) {
       this.fail("source", error);
       return undefined;
@@ -84,10 +92,14 @@ export class Session {
 
   /** Runs one call with a time limit. A failure ends the session and is rethrown. */
   async call<T>(end: EndName, call: () => Promise<T>): Promise<T> {
+    const endCall = this.#context.health.beginCall(end);
     try {
-      return await this.#calls.run(call, this.#context.settings.callTimeoutMs);
+      const result = await this.#calls.run(call, this.#context.settings.callTimeoutMs);
+      endCall({ hasSucceeded: true });
+      return result;
     } catch (error) {
       this.fail(end, error);
+      endCall({ hasSucceeded: false });
       throw error;
     }
   }
@@ -98,18 +110,24 @@ export class Session {
     connection: TargetConnection,
     messages: readonly TargetMessage[],
   ): Promise<readonly TargetResult[]> {
+    const endCall = this.#context.health.beginCall(end, connection);
     try {
       const results = await this.#calls.run(
         () => connection.send(messages),
         this.#context.settings.callTimeoutMs,
-        () => connection.isBlocked?.() ?? false,
+        () => Boolean(connection.isBlocked?.() || connection.isProgressing?.()),
       );
       checkResults(results, messages.length);
       const failed = results.find((result) => result.status === "failed");
       if (failed) this.fail(end, failed.detail);
+      endCall({
+        hasSucceeded: results.some(({ status }) => status === "accepted" || status === "rejected"),
+        fullDetail: results.find((result) => result.status === "full")?.detail,
+      });
       return results;
     } catch (error) {
       this.fail(end, error);
+      endCall({ hasSucceeded: false });
       return messages.map(() => ({ status: "failed", detail: describeFailure(error) }));
     }
   }
@@ -122,43 +140,69 @@ export class Session {
 
   /** Keeps only the first failure, because later ones usually follow from it. */
   fail(end: EndName, error: unknown): void {
-    this.#failure ??= {
-      detail: `${this.#describeEnd(end)}: ${describeFailure(error)}`,
+    if (this.#failure) return;
+    const { ends, health } = this.#context;
+    this.#failure = {
+      end,
+      detail: `${describeEnd(ends, end)}: ${describeFailure(error)}`,
       // The name also identifies the class from another copy of this package.
       isPermanent: error instanceof Error && error.name === "BridgeConfigurationError",
     };
-    this.end();
+    if (!this.#isStopping) health.recordFailure(end, this.#failure.detail);
+    this.#end();
   }
 
-  /** Stops new work. Sends and acknowledgements in flight continue until `close`. */
-  end(): void {
+  /** Stops new work for good. Sends and acknowledgements in flight continue until `close`. */
+  stop(): void {
+    this.#isStopping = true;
+    this.#end();
+  }
+
+  /** Leaves the source open for the next session, if another end has failed. */
+  async close(): Promise<void> {
+    this.#end();
+    this.#calls.abandonAll();
+    const keepsSource =
+      !this.#isStopping && this.#failure?.end !== "source" && this.#source?.isReusable;
+    await Promise.all([
+      ...this.#opened.splice(0).map((connection) => this.#disconnect(connection)),
+      !keepsSource && this.closeSource(),
+    ]);
+    this.#context.health.recordDisconnected();
+  }
+
+  async closeSource(): Promise<void> {
+    if (this.#source && !this.#source.isClosed) await this.#disconnect(this.#source);
+  }
+
+  #end(): void {
     this.#isEnding = true;
     if (!this.#isConnected) this.#calls.abandonAll();
     this.monitor.notify();
   }
 
-  async close(): Promise<void> {
-    this.end();
-    this.#calls.abandonAll();
-    await Promise.all(this.#opened.splice(0).map((connection) => this.#disconnect(connection)));
+  async #openSource(): Promise<LentSource> {
+    if (!this.#source?.isReusable) {
+      await this.closeSource();
+      this.#source = await this.#open("source", (context) =>
+        KeptSource.connect(this.#context.ends.source, this.#toSourceContext(context)),
+      );
+    }
+    return this.#source.lend((error) => this.fail("source", error));
   }
 
-  #describeEnd(end: EndName): string {
-    const provider = this.#context.ends[end];
-    return typeof provider === "object" && "address" in provider
-      ? `${end} ${provider.address}`
-      : end;
-  }
-
-  #openTarget(end: EndName, provider: TargetProvider): Promise<TargetConnection> {
-    return this.#open(end, (context) => provider.connect(context));
+  async #openTarget(end: EndName, provider: TargetProvider): Promise<TargetConnection> {
+    const connection = await this.#open(end, (context) => provider.connect(context));
+    this.#opened.push(connection);
+    return connection;
   }
 
   async #open<C extends Closable>(
     end: EndName,
     connect: (context: ConnectContext) => Promise<C>,
   ): Promise<C> {
-    const { name, qualityOfServiceMode, connectTimeoutMs } = this.#context.settings;
+    const { ends, emit, health, settings } = this.#context;
+    const { name, qualityOfServiceMode, connectTimeoutMs } = settings;
     const cleanUps: (() => void)[] = [];
     let isAbandoned = false;
     let connecting: Promise<C> | undefined;
@@ -169,21 +213,23 @@ export class Session {
       onAbandoned: (cleanUp) => (isAbandoned ? cleanUp() : void cleanUps.push(cleanUp)),
       reportFailure: (error) => this.fail(end, error),
       reportWarning: (detail) =>
-        this.#context.emit({ event: "warning", detail: `${this.#describeEnd(end)}: ${detail}` }),
+        emit({ event: "warning", detail: `${describeEnd(ends, end)}: ${detail}` }),
     };
+    const endCall = health.beginCall(end);
     try {
-      const connection = await this.#calls.run(() => {
+      return await this.#calls.run(() => {
         connecting = Promise.resolve(connect(context));
         return connecting;
       }, connectTimeoutMs);
-      this.#opened.push(connection);
-      return connection;
     } catch (error) {
       this.fail(end, error);
       isAbandoned = true;
       connecting?.then((late) => this.#disconnect(late)).catch(() => {});
       for (const cleanUp of cleanUps) cleanUp();
       throw error;
+    } finally {
+      // Connecting does not show that an end works.
+      endCall({ hasSucceeded: false });
     }
   }
 
@@ -217,6 +263,11 @@ export class Session {
       ...(clientID !== undefined && { clientId: clientID }),
     };
   }
+}
+
+export function describeEnd(ends: BridgeEnds, end: EndName): string {
+  const provider = ends[end];
+  return typeof provider === "object" && "address" in provider ? `${end} ${provider.address}` : end;
 }
 
 export function describeFailure(error: unknown): string {
