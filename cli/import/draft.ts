@@ -4,6 +4,11 @@ import type { XmlElement } from "./xml.ts";
 /** An object of the network file, before validation. */
 export type Settings = Record<string, unknown>;
 
+/** The settings of destination policies, by destination filter. */
+export type PolicyMap = Map<string, { readonly element: XmlElement; readonly settings: Settings }>;
+
+export const allDestinations: readonly string[] = ["queue://>", "topic://>"];
+
 export interface ImportOptions {
   readonly network: string;
   /** Such as `5.15`. It selects the defaults that differ between versions. */
@@ -33,6 +38,8 @@ export interface Draft {
   readonly report: Report;
   readonly brokers: DraftBroker[];
   readonly bridges: Settings[];
+  /** The bridges whose definition names no quality of service. */
+  readonly bridgesWithDefaultMode: Set<Settings>;
   /** The element behind each list entry, so that a validation error can be reported at its line. */
   readonly origins: Map<unknown, XmlElement>;
   readonly usedPeerKeys: Set<string>;

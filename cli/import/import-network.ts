@@ -7,7 +7,7 @@ import { type ConfigFault, describeConfigFault } from "../../core/config/validat
 import { readPath } from "../../core/config/validation/raw-input.ts";
 import { describeConfigWarning } from "../../core/config/warnings/warning.ts";
 import { CliError, exitCodes } from "../errors.ts";
-import { importBridges } from "./bridges/import-bridges.ts";
+import { importBridges, warnAboutLossyDefaults } from "./bridges/import-bridges.ts";
 import { importBrokers } from "./brokers.ts";
 import { type Draft, findBroker, type ImportOptions, type Settings } from "./draft.ts";
 import { Report, type ReportEntry } from "./report.ts";
@@ -34,6 +34,7 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
     report: new Report(),
     brokers: [],
     bridges: [],
+    bridgesWithDefaultMode: new Set(),
     origins: new Map(),
     usedPeerKeys: new Set(),
     connectorNames: [],
@@ -49,7 +50,11 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
   return {
     network: network as NetworkInput,
     report: roots.flatMap((root) => draft.report.list(root)),
-    warnings: [...regionWarnings, ...warnings.map(describeConfigWarning)],
+    warnings: [
+      ...regionWarnings,
+      ...warnAboutLossyDefaults(draft),
+      ...warnings.map(describeConfigWarning),
+    ],
   };
 }
 

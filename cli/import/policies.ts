@@ -1,33 +1,33 @@
 import { individualSchema, sharedSchema } from "../../core/config/schema/dead-letters.ts";
 import { policySchema } from "../../core/config/schema/policy.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
-import type { Draft, Settings } from "./draft.ts";
+import {
+  addClientDefaults,
+  readDiscardingPlugins,
+  reportRedeliveryPlugins,
+} from "./dead-letter-plugins.ts";
+import { allDestinations, type Draft, type PolicyMap, type Settings } from "./draft.ts";
 import type { Report } from "./report.ts";
 import { copyAttributes, copySetting, findProblem, readDestinations } from "./settings.ts";
 import { findAttribute, findElements, readAttribute, type XmlElement } from "./xml.ts";
 
-/** Settings by destination filter. */
-type PolicyMap = Map<string, { readonly element: XmlElement; readonly settings: Settings }>;
-
-const allDestinations = ["queue://>", "topic://>"];
 const destinationKeys = ["queue", "topic"];
 
 /**
- * ActiveMQ looks up policy entries and redelivery policies separately, while SpanMQ applies one
- * policy to a destination. Each filter therefore gets the closest entry of both kinds. Entries
- * without settings are kept, because they hide broader entries.
+ * ActiveMQ looks up policy entries, redelivery policies and discarded destinations separately,
+ * while SpanMQ applies one policy to a destination. Each filter therefore gets the closest entry of
+ * every kind. Entries without settings are kept, because they hide broader entries.
  */
 export function importPolicies({ report, origins }: Draft, broker: XmlElement): Settings[] {
-  const maps = [
-    readPolicyMap(report, broker, "policyEntry", (entry) => readPolicy(report, entry, broker)),
-    readPolicyMap(report, broker, "redeliveryPolicy", (entry) => ({
-      redeliveryPolicy: copyAttributes(report, entry, redeliverySchema.shape, destinationKeys),
-    })),
-  ];
-  for (const plugin of findElements(broker, "redeliveryPlugin")) {
-    report.add(plugin, "changed", "its limits now count all redeliveries, including the client's");
-    copyAttributes(report, plugin, {});
-  }
+  const entries = readPolicyMap(report, broker, "policyEntry", (entry) =>
+    readPolicy(report, entry, broker),
+  );
+  const redeliveries = readPolicyMap(report, broker, "redeliveryPolicy", (entry) => ({
+    redeliveryPolicy: copyAttributes(report, entry, redeliverySchema.shape, destinationKeys),
+  }));
+  if (broker.name === "broker" || entries.size > 0) addClientDefaults(report, broker, redeliveries);
+  reportRedeliveryPlugins(report, broker);
+  const maps = [entries, redeliveries, readDiscardingPlugins(report, broker)];
   return [...new Map(maps.flatMap((map) => [...map]))].map(([destination, { element }]) => {
     const policy = Object.assign(
       { destination },

@@ -1,5 +1,5 @@
 import { explainUnsupported } from "./reasons.ts";
-import { listElements, type XmlElement, type XmlNode } from "./xml.ts";
+import { isExpected, listElements, type XmlElement, type XmlNode } from "./xml.ts";
 
 export type ImportStatus = "carried" | "changed" | "unsupported";
 
@@ -12,10 +12,11 @@ export interface ReportEntry {
   readonly reason: string;
 }
 
-/** Records what happened to each node. An element that nothing read is reported as unsupported. */
+/** Records what happened to each node. A node that nothing read is reported as unsupported. */
 export class Report {
   readonly #notes = new Map<XmlNode, Map<string, ImportStatus>>();
   readonly #wholeElements = new Set<XmlNode>();
+  readonly #summarizedElements = new Set<XmlNode>();
 
   add(node: XmlNode, status: ImportStatus, reason: string): void {
     this.#notes.set(node, (this.#notes.get(node) ?? new Map()).set(reason, status));
@@ -28,31 +29,47 @@ export class Report {
     this.add(element, "unsupported", reason);
   }
 
-  /** Lists the entries in file order. An entry for a whole element also covers its content. */
-  list(element: XmlElement): ReportEntry[] {
-    if (!this.#wasRead(element)) {
-      const isList = ["plugins", "networkConnectors"].includes(element.name);
-      if (isList) return element.children.flatMap((child) => this.list(child));
-      const { file, line, name } = element;
-      return [
-        { file, line, element: name, status: "unsupported", reason: explainUnsupported(name) },
-      ];
-    }
-    const own = this.#listNotes(element, element.name);
-    if (this.#wasRejected(element) || this.#wholeElements.has(element)) return own;
-    return [
-      ...own,
-      ...element.attributes.flatMap((node) =>
-        this.#listNotes(node, `${element.name}@${node.name}`),
-      ),
-      ...element.children.flatMap((child) => this.list(child)),
-    ];
-  }
-
-  /** Like `add`, for a node whose content needs no entries of its own. */
+  /** Like `add`, for a node whose child elements need no entries of their own. */
   addWhole(node: XmlNode, status: ImportStatus, reason: string): void {
     this.#wholeElements.add(node);
     this.add(node, status, reason);
+  }
+
+  /** Like `add`, where the reason says that the rest of the element is not imported. */
+  addSummary(element: XmlElement, status: ImportStatus, reason: string): void {
+    this.#summarizedElements.add(element);
+    this.add(element, status, reason);
+  }
+
+  /** Lists the entries in file order. */
+  list(element: XmlElement): ReportEntry[] {
+    const isList = ["plugins", "networkConnectors"].includes(element.name);
+    if (!isList && !this.#wasRead(element)) return [toUnsupportedEntry(element, element.name)];
+    const own = this.#listNotes(element, element.name);
+    if (this.#wasRejected(element) || this.#summarizedElements.has(element)) return own;
+    const children = this.#wholeElements.has(element)
+      ? element.children.flatMap((child) => this.#listInsideWhole(child))
+      : element.children.flatMap((child) => this.list(child));
+    return [...own, ...this.#listAttributes(element), ...children];
+  }
+
+  #listInsideWhole(element: XmlElement): ReportEntry[] {
+    if (this.#summarizedElements.has(element)) return this.#listNotes(element, element.name);
+    return [
+      ...this.#listAttributes(element),
+      ...element.children.flatMap((child) => this.#listInsideWhole(child)),
+    ];
+  }
+
+  #listAttributes({ name, attributes }: XmlElement): ReportEntry[] {
+    return attributes.flatMap((attribute) => {
+      const label = `${name}@${attribute.name}`;
+      const isAccountedFor =
+        this.#notes.has(attribute) || isExpected(attribute) || attribute.name === "schemaLocation";
+      return isAccountedFor
+        ? this.#listNotes(attribute, label)
+        : [toUnsupportedEntry(attribute, label)];
+    });
   }
 
   #wasRejected(element: XmlElement): boolean {
@@ -72,4 +89,8 @@ export class Report {
     const notes = [...(this.#notes.get(node) ?? [])];
     return notes.map(([reason, status]) => ({ file, line, element, status, reason }));
   }
+}
+
+function toUnsupportedEntry({ file, line, name }: XmlNode, element: string): ReportEntry {
+  return { file, line, element, status: "unsupported", reason: explainUnsupported(name) };
 }

@@ -5,7 +5,7 @@ import type { Settings } from "./draft.ts";
 import { describeMissingValues } from "./placeholders.ts";
 import { explainUnsupported } from "./reasons.ts";
 import type { Report } from "./report.ts";
-import { readAttribute, type XmlElement, type XmlNode } from "./xml.ts";
+import { findAttribute, readAttribute, type XmlElement, type XmlNode } from "./xml.ts";
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 
@@ -20,8 +20,9 @@ export function copyAttributes(
   handledElsewhere: readonly string[] = [],
 ): Settings {
   const settings: Settings = {};
+  const handled = handledElsewhere.map((name) => findAttribute(element, name));
   for (const attribute of element.attributes) {
-    if (handledElsewhere.includes(attribute.name)) continue;
+    if (handled.includes(attribute)) continue;
     const key = aliases.get(attribute.name) ?? attribute.name;
     Object.assign(settings, copySetting(report, attribute, key, attribute.value, shape));
   }

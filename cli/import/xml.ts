@@ -4,6 +4,7 @@ import { resolvePlaceholders } from "./placeholders.ts";
 
 export const maxFileBytes = 1024 * 1024;
 const maxDepth = 100;
+const expectedAttributes = new WeakSet<XmlNode>();
 
 export interface InputFile {
   readonly path: string;
@@ -57,7 +58,14 @@ export function parseXml(file: InputFile, values: ReadonlyMap<string, string>): 
 }
 
 export function findAttribute(element: XmlElement | undefined, name: string): XmlNode | undefined {
-  return element?.attributes.find((attribute) => attribute.name === name);
+  const attribute = element?.attributes.find((candidate) => candidate.name === name);
+  if (attribute) expectedAttributes.add(attribute);
+  return attribute;
+}
+
+/** True if the importer has asked for the attribute by name. The report lists all the others. */
+export function isExpected(attribute: XmlNode): boolean {
+  return expectedAttributes.has(attribute);
 }
 
 /** An empty attribute counts as missing. */

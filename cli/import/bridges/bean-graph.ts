@@ -69,7 +69,7 @@ export class BeanGraph {
       const bean = typeof reference === "string" ? this.#beans.get(reference) : reference;
       if (!bean) continue;
       found.push(bean);
-      this.#report.addWhole(bean, "changed", "read only for a bridge's address or destination");
+      this.#report.addSummary(bean, "changed", "read only for a bridge's address or destination");
       for (const value of readBeanValues(bean)) references.add(value.bean);
     }
     return found;

@@ -50,6 +50,18 @@ export function importBridges(draft: Draft, roots: readonly XmlElement[]): void 
   }
 }
 
+/** Warns about each bridge that can lose messages although its definition did not ask for that. */
+export function warnAboutLossyDefaults({ bridges, bridgesWithDefaultMode }: Draft): string[] {
+  return bridges
+    .filter((bridge) => bridgesWithDefaultMode.has(bridge))
+    .filter(({ qualityOfServiceMode }) => qualityOfServiceMode === "AT_MOST_ONCE")
+    .map(
+      ({ name }) =>
+        `bridge ${name} names no quality of service, so it gets AT_MOST_ONCE and can lose ` +
+        "messages; set its qualityOfServiceMode to DUPLICATES_OK or ONCE_AND_ONLY_ONCE",
+    );
+}
+
 /** Returns the bridge, or the reason why it cannot be imported. */
 function convertBridge(draft: Draft, definition: BridgeDefinition): Settings | string {
   const { element, name: original = "bridge" } = definition;
@@ -85,6 +97,7 @@ function convertBridge(draft: Draft, definition: BridgeDefinition): Settings | s
   else draft.report.add(element, "changed", `bridge ${name}, renamed to be valid and unique`);
   const bridge: Settings = { name, source, target, ...("amqp" in source && { broker: owner }) };
   for (const option of options) Object.assign(bridge, convertOption(draft.report, option));
+  if (bridge.qualityOfServiceMode === undefined) draft.bridgesWithDefaultMode.add(bridge);
   const changes = [...adjustDelivery(bridge, definition), ...adjustSubscription(bridge, source)];
   for (const change of changes) draft.report.add(element, "changed", change);
   return bridge;

@@ -1,0 +1,87 @@
+import { expect, test } from "vitest";
+import { importXml, listEntries } from "./support.ts";
+
+const clientDefaults = { redeliveryPolicy: { maximumRedeliveries: 6 } };
+const discarding = { deadLetterStrategy: { discarding: {} } };
+const individual = { deadLetterStrategy: { individualDeadLetterStrategy: {} } };
+const ordersPolicy = `<destinationPolicy><policyEntry queue="orders.>">
+  <deadLetterStrategy><individualDeadLetterStrategy/></deadLetterStrategy>
+</policyEntry></destinationPolicy>`;
+
+function importBroker(content: string) {
+  const result = importXml(`<broker>${content}</broker>`);
+  const policies = result.network.brokers.a?.destinationPolicies ?? [];
+  return {
+    entries: listEntries(result),
+    policies: Object.fromEntries(policies.map(({ destination, ...rest }) => [destination, rest])),
+  };
+}
+
+test("imports the client's six redeliveries where the file has no redelivery policy", () => {
+  const { policies, entries } = importBroker(ordersPolicy);
+  expect(policies).toEqual({
+    "queue://orders.>": { ...individual, ...clientDefaults },
+    "queue://>": clientDefaults,
+    "topic://>": clientDefaults,
+  });
+  expect(entries).toMatch(/1 changed broker: .*6 redeliveries/);
+});
+
+test("uses the client's defaults only outside the redelivery plugin's filters", () => {
+  const { policies } = importBroker(`<plugins><redeliveryPlugin>
+    <redeliveryPolicy queue=">" maximumRedeliveries="2"/>
+  </redeliveryPlugin></plugins>`);
+  expect(policies).toEqual({
+    "queue://>": { redeliveryPolicy: { maximumRedeliveries: 2 } },
+    "topic://>": clientDefaults,
+  });
+});
+
+test.for([
+  ["sendToDlqIfMaxRetriesExceeded", "true", "carried"],
+  ["sendToDlqIfMaxRetriesExceeded", "false", "changed"],
+  ["fallbackToDeadLetter", "true", "carried"],
+  ["fallbackToDeadLetter", "false", "changed"],
+])("reports %s=%s as %s", ([name, value, status]) => {
+  const { entries } = importBroker(`<plugins><redeliveryPlugin ${name}="${value}"/></plugins>`);
+  expect(entries).toContain(`${status} redeliveryPlugin@${name}`);
+});
+
+test.for(["", 'dropAll="true" dropOnly="other"'])(
+  "the discarding plugin with %j replaces every dead-letter strategy",
+  (attributes) => {
+    const plugin = `<plugins><discardingDLQBrokerPlugin ${attributes}/></plugins>`;
+    const { policies, entries } = importBroker(ordersPolicy + plugin);
+    const policy = { ...clientDefaults, ...discarding };
+    expect(policies).toEqual({
+      "queue://orders.>": policy,
+      "queue://>": policy,
+      "topic://>": policy,
+    });
+    expect(entries).toContain("carried discardingDLQBrokerPlugin:");
+  },
+);
+
+test("the discarding plugin's dropOnly discards only for the patterns that it can convert", () => {
+  const { policies, entries } = importBroker(`${ordersPolicy}<plugins>
+    <discardingDLQBrokerPlugin dropAll="false" dropOnly="orders.test logs\\..* a[0-9]"/>
+  </plugins>`);
+  const discarded = Object.keys(policies).filter(
+    (filter) => "discarding" in (policies[filter]?.deadLetterStrategy ?? {}),
+  );
+  expect(discarded.toSorted()).toEqual([
+    "queue://logs.*.>",
+    "queue://orders.test",
+    "topic://logs.*.>",
+    "topic://orders.test",
+  ]);
+  expect(policies["queue://orders.>"]).toMatchObject(individual);
+  expect(entries).toMatch(/unsupported discardingDLQBrokerPlugin@dropOnly: a\[0-9\]/);
+});
+
+test.for(['dropAll="false"', 'dropAll="%%DROP%%"'])("%s discards nothing", (attributes) => {
+  const { policies } = importBroker(
+    `<plugins><discardingDLQBrokerPlugin ${attributes}/></plugins>`,
+  );
+  expect(JSON.stringify(policies)).not.toContain("discarding");
+});
