@@ -32,7 +32,7 @@ export async function checkExistingResource(
     };
   const findings = [
     checkPolicy(broker, resource, attributes),
-    checkEncryption(resource, attributes),
+    checkEncryption(broker, resource, attributes),
     checkReceiveLimit(resource, attributes),
   ].filter((finding) => finding !== undefined);
   const worst = findings.find(({ result }) => result === "error") ?? findings.at(-1);
@@ -75,12 +75,13 @@ async function readAttributes(
 }
 
 function checkPolicy(
-  { config, addresses }: AdminBroker,
+  broker: AdminBroker,
   resource: ExistingResource,
   { Policy }: Attributes,
 ): DoctorFinding | undefined {
+  const { config, addresses } = broker;
   const { location } = addresses.own;
-  if (!Policy && !resource.arn.includes(`:${location.account}:`))
+  if (!Policy && !isInBrokerAccount(broker, resource.arn))
     return { result: "unknown", message: "It is in another account, and shows you no policy." };
   const prefix = buildArn("iam", location, `role/${resourcePrefix(config.network, config.broker)}`);
   const requests = Object.entries(existingResourceActions).flatMap(([role, actions]) =>
@@ -109,10 +110,20 @@ function checkPolicy(
 }
 
 function checkEncryption(
-  { encryptionKey }: ExistingResource,
+  broker: AdminBroker,
+  { arn, encryptionKey }: ExistingResource,
   { KmsMasterKeyId: key }: Attributes,
 ): DoctorFinding | undefined {
-  if (!key || key.includes("alias/aws/") || encryptionKey?.endsWith(key)) return undefined;
+  if (key?.includes("alias/aws/")) {
+    if (isInBrokerAccount(broker, arn)) return undefined;
+    return {
+      result: "error",
+      message:
+        `It is encrypted with ${key}, which only its own account can use. Its owner must switch ` +
+        "to a customer managed key. Then set its encryptionKey to that key's ARN, and deploy.",
+    };
+  }
+  if (!key || encryptionKey?.endsWith(key)) return undefined;
   if (encryptionKey && key.includes("alias/"))
     return { result: "unknown", message: `Check that its key ${key} is ${encryptionKey}.` };
   return {
@@ -134,6 +145,10 @@ function checkReceiveLimit(
       `Its maxReceiveCount is ${limit}, and each scan for messages to forward counts as a ` +
       "receive. Raise it, or an outage can dead-letter waiting messages.",
   };
+}
+
+function isInBrokerAccount({ addresses }: AdminBroker, arn: string): boolean {
+  return arn.includes(`:${addresses.own.location.account}:`);
 }
 
 function getKind({ destination }: ExistingResource): "queue" | "topic" {

@@ -122,6 +122,23 @@ describe("an existing queue", () => {
     expect(await checkExistingResource(broker, queue)).toMatchObject({ result });
   });
 
+  test.for([
+    ["queue://q", `arn:aws:sqs:${region}:111122223333:q`, "alias/aws/sqs"],
+    [
+      "queue://q",
+      `arn:aws:sqs:${region}:111122223333:q`,
+      `arn:aws:kms:${region}:111122223333:alias/aws/sqs`,
+    ],
+  ])("%s at %s with the AWS managed key %s is an error", async ([destination, arn, key]) => {
+    const Statement = { Effect: "Allow", Principal: "*", Action: "*" };
+    const Attributes = { KmsMasterKeyId: key, Policy: JSON.stringify({ Statement }) };
+    const broker = createFakeBroker(input, "a", () => ({ Attributes }));
+    expect(await checkExistingResource(broker, { destination, arn } as ExistingResource)).toEqual({
+      result: "error",
+      message: expect.stringContaining("customer managed key"),
+    });
+  });
+
   test("is an error if it is missing", async () => {
     const missing = { name: "QueueDoesNotExist", $fault: "client" };
     const broker = createFakeBroker(input, "a", () => Promise.reject(missing));
