@@ -24,11 +24,13 @@ export async function browse(
   const selector = checkSelector(request.selector);
   const matches = selector === undefined ? () => true : compileSelector(selector);
   const found = await findQueue(network, request);
-  checkBrowsable(found);
+  if (!request.force) checkBrowsable(found);
+  // On an unsafe queue, a message that is read but not shown would lose a delivery for nothing.
+  const maxReceived = isSafeToBrowse(found) ? maxBrowsed : limit;
   const { broker, queue, destination } = found;
   const messages: AdminMessage[] = [];
   const scan = new QueueScan(broker.sqs, queue.url);
-  for await (const records of scan.readBatches(maxBrowsed, request.signal)) {
+  for await (const records of scan.readBatches(maxReceived, request.signal)) {
     for (const record of records) {
       const message =
         decodeMessage(broker, record, destination) ??
@@ -41,12 +43,17 @@ export async function browse(
   return messages.sort((a, b) => a.timestamp - b.timestamp).slice(0, limit);
 }
 
-export function checkBrowsable({ broker, destination, receiveLimit }: FoundQueue): void {
-  if (receiveLimit === undefined) return;
-  if (receiveLimit >= minReceiveLimit && !hasSqsRedrive(broker.config, destination)) return;
+export function checkBrowsable(found: FoundQueue): void {
+  if (isSafeToBrowse(found)) return;
   throw new SpanMqError(
-    `${toDestinationKey(destination)} dead-letters a message after ${receiveLimit} receives, ` +
-      'and browsing counts as one. "spanmq dlq show" lists the messages that have failed.',
+    `${toDestinationKey(found.destination)} dead-letters a message after ${found.receiveLimit} ` +
+      'receives, and browsing counts as one. "spanmq browse --force" accepts that, and ' +
+      '"spanmq dlq show" lists the messages that have failed.',
     { code: "BROWSE_UNSAFE" },
   );
+}
+
+export function isSafeToBrowse({ broker, destination, receiveLimit }: FoundQueue): boolean {
+  if (receiveLimit === undefined) return true;
+  return receiveLimit >= minReceiveLimit && !hasSqsRedrive(broker.config, destination);
 }

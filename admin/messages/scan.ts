@@ -44,7 +44,7 @@ export class QueueScan {
           await this.#setVisibility(visibilitySeconds);
           extendedAt = Date.now();
         }
-        const records = await this.#receive();
+        const records = await this.#receive(maxHidden - this.#receipts.size);
         this.reachedEnd = records.length === 0;
         if (this.reachedEnd) return;
         const unseen = records.filter(({ id }) => !this.#receipts.has(id));
@@ -66,10 +66,10 @@ export class QueueScan {
     return records.filter(({ id }) => this.#receipts.has(id));
   }
 
-  async #receive(): Promise<readonly ScannedRecord[]> {
+  async #receive(maxMessages: number): Promise<readonly ScannedRecord[]> {
     const command = new ReceiveMessageCommand({
       QueueUrl: this.#url,
-      MaxNumberOfMessages: maxBatchEntries,
+      MaxNumberOfMessages: Math.min(maxMessages, maxBatchEntries),
       // A short poll samples only some SQS servers, and can miss messages.
       WaitTimeSeconds: 1,
       VisibilityTimeout: visibilitySeconds,

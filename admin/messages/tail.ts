@@ -3,13 +3,14 @@ import { connect } from "../../client/connect.ts";
 import { SpanMqError } from "../../client/shared/errors.ts";
 import { checkSelector } from "../../client/shared/validation.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
 import { parseName } from "../shared/names.ts";
 import type { AdminNetwork } from "../shared/network.ts";
 import { readQueue } from "../shared/queues.ts";
 import type { TailRequest } from "../types/messages.ts";
-import { browse, maxBrowsed } from "./browse.ts";
+import { browse, isSafeToBrowse, maxBrowsed } from "./browse.ts";
 import { toAdminMessage } from "./decode.ts";
-import { findQueue } from "./find-queue.ts";
+import { type FoundQueue, findQueue } from "./find-queue.ts";
 
 const pollIntervalMs = 2_000;
 /** New messages can replace old ones without changing the depth. */
@@ -52,13 +53,9 @@ async function tailTopic(
 /** Each browse raises the receive counts, so this browses mainly when the depth has changed. */
 async function tailQueue(network: AdminNetwork, request: TailRequest): Promise<void> {
   const { signal, onMessage, onReady } = request;
-  const { broker, queue, receiveLimit } = await findQueue(network, request);
-  if (receiveLimit !== undefined)
-    throw new SpanMqError(
-      `${request.destination} dead-letters a message after ${receiveLimit} receives, and a tail ` +
-        'receives it repeatedly. Use "spanmq browse" or "spanmq dlq show".',
-      { code: "BROWSE_UNSAFE" },
-    );
+  const found = await findQueue(network, request);
+  checkTailable(found);
+  const { broker, queue } = found;
   onReady?.();
   const seen = new Set<string>();
   let lastScan = { waiting: 0, at: 0 };
@@ -74,6 +71,18 @@ async function tailQueue(network: AdminNetwork, request: TailRequest): Promise<v
       seen.add(key);
     }
   }
+}
+
+function checkTailable(found: FoundQueue): void {
+  if (found.receiveLimit === undefined) return;
+  const advice = isSafeToBrowse(found)
+    ? '"spanmq browse" reads the queue once.'
+    : '"spanmq browse --force" reads the queue once, and uses up one receive of each message shown.';
+  throw new SpanMqError(
+    `${toDestinationKey(found.destination)} dead-letters a message after ${found.receiveLimit} ` +
+      `receives, and a tail receives it repeatedly. ${advice}`,
+    { code: "BROWSE_UNSAFE" },
+  );
 }
 
 /** Returns early, without an error, if the signal aborts. */

@@ -25,6 +25,11 @@ export interface BrowseRequest extends QueueRef {
   readonly selector?: string | undefined;
   /** The most messages to return, from 1 to 1000. @default 20 */
   readonly limit?: number | undefined;
+  /**
+   * Also browses a queue on which SQS limits the receives. It reads at most `limit` messages, and
+   * each loses one delivery. @default false
+   */
+  readonly force?: boolean | undefined;
   /** Returns the messages read so far. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -13,6 +13,7 @@ interface MessageFlags extends AdminFlags, ConfirmFlags {
   readonly selector?: string;
   readonly limit?: number;
   readonly count?: number;
+  readonly force?: boolean;
 }
 
 const selectorOption = [
@@ -60,7 +61,8 @@ export function addMessageCommands(program: Command): void {
   const browse = addCommand("browse", "show waiting messages without consuming them")
     .option("-n, --limit <number>", "messages to show (default: 20)", createIntegerParser(1, 1_000))
     .option(...selectorOption)
-    .option(...subscriptionOption);
+    .option(...subscriptionOption)
+    .option("--force", "browse even if each message read uses up one of its deliveries");
   addAdminOptions(browse.action(runBrowse), browseHelp);
   const tail = addCommand("tail", "watch messages without consuming them")
     .option("-n, --count <number>", "stop after this many messages", createIntegerParser(1))
@@ -81,6 +83,7 @@ async function runBrowse(destination: Destination, flags: MessageFlags): Promise
     ...queue,
     selector: flags.selector,
     limit: flags.limit,
+    force: flags.force,
     signal,
   });
   if (flags.json) return print(toJson({ items }));

@@ -1,0 +1,58 @@
+import { expect, test } from "vitest";
+import { browse } from "../../admin/messages/browse.ts";
+import { tail } from "../../admin/messages/tail.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
+
+const request = { broker: "a", destination: "queue://orders" };
+
+/** The queue holds one message. A declared consumer makes SQS enforce the redelivery policy. */
+function openNetwork(maxReceiveCount: number, isDeclared: boolean) {
+  const messages = [{ MessageId: "m", ReceiptHandle: "r", Body: "waiting", Attributes: {} }];
+  const broker = {
+    region,
+    queues: ["orders"],
+    consumers: isDeclared ? [{ destination: "queue://orders" }] : [],
+    destinationPolicies: [
+      { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: maxReceiveCount - 1 } },
+    ],
+  };
+  const respond = (input: { WaitTimeSeconds?: number }) =>
+    input.WaitTimeSeconds
+      ? { Messages: messages.splice(0) }
+      : { Attributes: { RedrivePolicy: JSON.stringify({ maxReceiveCount }) } };
+  return toNetwork([createFakeBroker({ network: "n", brokers: { a: broker } }, "a", respond)]);
+}
+
+test.for([
+  { maxReceiveCount: 6, isDeclared: true, force: true },
+  { maxReceiveCount: 500, isDeclared: true, force: true },
+  { maxReceiveCount: 6, isDeclared: false, force: true },
+  { maxReceiveCount: 500, isDeclared: false, force: false },
+])("tail recommends a browse that works for %j", async ({ maxReceiveCount, isDeclared, force }) => {
+  const network = openNetwork(maxReceiveCount, isDeclared);
+  const signal = AbortSignal.abort();
+  await expect(tail(network, { ...request, signal, onMessage() {} })).rejects.toThrow(
+    force ? '"spanmq browse --force"' : '"spanmq browse"',
+  );
+  if (force) await expect(browse(network, request)).rejects.toThrow("--force");
+  expect(await browse(network, { ...request, force })).toMatchObject([{ text: "waiting" }]);
+});
+
+test("a forced browse receives no more messages than its limit", async () => {
+  const sizes: number[] = [];
+  const respond = ({ MaxNumberOfMessages: length }: { MaxNumberOfMessages?: number }) => {
+    if (length === undefined) return { Attributes: { RedrivePolicy: '{"maxReceiveCount":3}' } };
+    sizes.push(length);
+    const toMessage = (_: unknown, index: number) => ({
+      MessageId: `${sizes.length}-${index}`,
+      ReceiptHandle: "r",
+      Body: "waiting",
+    });
+    return { Messages: Array.from({ length }, toMessage) };
+  };
+  const network = toNetwork([
+    createFakeBroker({ network: "n", brokers: { a: { region } } }, "a", respond),
+  ]);
+  await browse(network, { ...request, force: true, limit: 12, selector: "color = 'red'" });
+  expect(sizes).toEqual([10, 2]);
+});
