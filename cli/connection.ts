@@ -2,6 +2,7 @@ import { type Command, Option } from "commander";
 import type { Admin } from "../admin/api.ts";
 import type { AdminNetwork } from "../admin/shared/network.ts";
 import type { BrokerOptions, Connection } from "../client/index.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
 import type { Network } from "../core/config/network.ts";
 import { createIntegerParser, defaultPort, maxPort } from "./arguments.ts";
 import { CliError, describeError, exitCodes, hasErrorCode } from "./errors.ts";
@@ -49,6 +50,12 @@ export async function openConnection(flags: ConnectionFlags): Promise<Connection
     const { connect } = await import("../client/index.ts");
     return connect({ ...options, onProblem: printProblem });
   });
+}
+
+/** Reads the configuration that is deployed to the broker that the flags select. */
+export async function readDeployedConfig(flags: ConnectionFlags): Promise<BrokerConfig> {
+  const { findBroker } = await import("../client/shared/broker-lookup.ts");
+  return (await connectToBroker(flags, findBroker)).slice;
 }
 
 /** Calls `connect` for the broker that the flags select, and explains a missing local network. */

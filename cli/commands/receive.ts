@@ -2,8 +2,14 @@ import { once } from "node:events";
 import { type Command, Option } from "commander";
 import type { Connection, Consumer, Handler, ReceivedMessage } from "../../client/index.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { acceptsDemandFor } from "../../core/link/advisory-filter.ts";
 import { createIntegerParser, parseDestinationArgument, parseDurationMs } from "../arguments.ts";
-import { addConnectionOptions, type ConnectionFlags, openConnection } from "../connection.ts";
+import {
+  addConnectionOptions,
+  type ConnectionFlags,
+  openConnection,
+  readDeployedConfig,
+} from "../connection.ts";
 import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
 import { formatMessageJson, formatMessageRaw, formatMessageText } from "../message-format.ts";
 import { pluralize, printStatus, writeOutput } from "../output.ts";
@@ -30,6 +36,8 @@ const release = { later: 0 } as const;
 
 const examples = `
 A message is deleted from its queue only after it has been written to standard output.
+Linked brokers forward their whole backlog of a queue, whatever --count is. To take a few
+messages without moving the rest, receive at the broker that holds them.
 
 Examples:
   spanmq receive --local -b eu queue://orders.new
@@ -66,6 +74,8 @@ export function addReceiveCommand(program: Command): void {
 }
 
 async function runReceive(destination: Destination, flags: ReceiveFlags): Promise<void> {
+  if (flags.count !== undefined && destination.kind === "queue")
+    await warnAboutForwarding(destination, flags);
   const connection = await openConnection(flags);
   const stop = new AbortController();
   const progress: Progress = { stop, received: 0 };
@@ -84,6 +94,20 @@ async function runReceive(destination: Destination, flags: ReceiveFlags): Promis
     await connection.close();
   }
   throwIfIncomplete(flags, progress);
+}
+
+/** Demand carries no count, so a consumer of one message attracts a peer's whole backlog. */
+async function warnAboutForwarding(queue: Destination, flags: ReceiveFlags): Promise<void> {
+  const { broker, connectors } = await readDeployedConfig(flags);
+  const peers = connectors
+    .filter((connector) => connector.to === broker && acceptsDemandFor(connector, queue))
+    .map(({ from }) => from);
+  if (peers.length === 0) return;
+  const name = toDestinationKey(queue);
+  printStatus(
+    `warning: ${[...new Set(peers)].join(" or ")} can forward its whole backlog of ${name} to ` +
+      `${broker}, whatever --count is. "spanmq destinations" shows where the rest then waits.`,
+  );
 }
 
 function startConsumer(

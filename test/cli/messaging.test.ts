@@ -176,6 +176,7 @@ describe("send and receive", () => {
     await fillQueue(queue, "abcdef");
     const first = await start(`receive -b us ${queue} -n 2 --timeout 90s --raw ${options}`).result;
     expect(first).toMatchObject({ code: 0, stdout: expect.stringMatching(/^..$/) });
+    expect(first.stderr).toMatch(/warning: eu can forward its whole backlog/);
     const rest = await start(`receive -b us ${queue} -n 4 --timeout 90s --raw`).result;
     expect([...first.stdout, ...rest.stdout].toSorted().join("")).toBe("abcdef");
   });
