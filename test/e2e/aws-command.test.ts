@@ -27,6 +27,7 @@ test("e2e:aws needs confirmation, and deletes only the resources of its run", as
     expect(run("--cleanup", "orders", "--yes")).rejects.toThrow("name that the run printed"),
   ]);
   expect(output).toContain("immediate sends: 20 accepted");
+  expect(output).toContain("Attributes at creation: delivered: 1 of 1");
   const { QueueUrls = [] } = await sqs.send(new ListQueuesCommand({}));
   expect(QueueUrls.map((url) => url.split("/").at(-1)).sort()).toEqual(kept);
 });

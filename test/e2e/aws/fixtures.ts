@@ -19,6 +19,11 @@ export interface Sandbox extends Account, AccountClients {
   readonly waitMs: number;
 }
 
+/** Returns what it observed. `peer` is a second account, if the caller has named one. */
+export type Probe = (sandbox: Sandbox, peer: Sandbox | undefined) => Promise<string>;
+
+type Attributes = Readonly<Record<string, string>>;
+
 export interface Queue {
   readonly QueueUrl: string;
   readonly arn: string;
@@ -36,23 +41,37 @@ export function waitForPropagation({ waitMs, signal }: Sandbox): Promise<void> {
   return sleep(waitMs, undefined, { signal });
 }
 
-export async function createTopic({ sns, run }: Sandbox): Promise<string> {
+export async function createTopic(
+  { sns, run }: Sandbox,
+  attributes: Attributes = {},
+): Promise<string> {
+  const Name = createName(run) + (attributes.FifoTopic ? ".fifo" : "");
   const Tags = [{ Key: runTag, Value: run }];
-  const { TopicArn = "" } = await sns.send(new CreateTopicCommand({ Name: createName(run), Tags }));
+  const { TopicArn = "" } = await sns.send(
+    new CreateTopicCommand({ Name, Attributes: attributes, Tags }),
+  );
   return TopicArn;
 }
 
-/** Creates a queue, which accepts messages from the topic if one is given. */
-export async function createQueue({ sqs, run, id }: Sandbox, topicArn?: string): Promise<Queue> {
-  const QueueName = createName(run);
+/** Creates a queue, which accepts messages from the topics. */
+export async function createQueue(
+  { sqs, run, id }: Sandbox,
+  topicArns: readonly string[] = [],
+  attributes: Attributes = {},
+): Promise<Queue> {
+  const QueueName = createName(run) + (attributes.FifoQueue ? ".fifo" : "");
   const arn = `arn:aws:sqs:${regions.us}:${id}:${QueueName}`;
   const Policy = toAllowPolicy({
     Principal: { Service: "sns.amazonaws.com" },
     Action: "sqs:SendMessage",
     Resource: arn,
-    Condition: { ArnEquals: { "aws:SourceArn": topicArn } },
+    Condition: { ArnEquals: { "aws:SourceArn": topicArns } },
   });
-  const Attributes = { VisibilityTimeout: "300", ...(topicArn && { Policy }) };
+  const Attributes = {
+    VisibilityTimeout: "300",
+    ...(topicArns.length > 0 && { Policy }),
+    ...attributes,
+  };
   const command = new CreateQueueCommand({ QueueName, Attributes, tags: { [runTag]: run } });
   return { QueueUrl: (await sqs.send(command)).QueueUrl ?? "", arn };
 }

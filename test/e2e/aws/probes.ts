@@ -20,15 +20,14 @@ import {
   createQueue,
   createTopic,
   describeResponse,
+  type Probe,
   type Queue,
   receive,
   runTag,
   type Sandbox,
   waitForPropagation,
 } from "./fixtures.ts";
-
-/** Returns what it observed. `peer` is a second account, if the caller has named one. */
-type Probe = (sandbox: Sandbox, peer: Sandbox | undefined) => Promise<string>;
+import { ruleProbes } from "./rule-probes.ts";
 
 /** Questions that AWS's documentation leaves open. docs/testing-on-aws.md says why each matters. */
 export const probes: Readonly<Record<string, Probe>> = {
@@ -41,13 +40,14 @@ export const probes: Readonly<Record<string, Probe>> = {
   "JSON attribute": publishJsonAttribute,
   "Reserved name in $or": filterByReservedName,
   "SNS envelope": inspectEnvelope,
+  ...ruleProbes,
 };
 
 async function subscribeAcrossAccounts(owner: Sandbox, peer: Sandbox | undefined): Promise<string> {
   if (!peer) return "not run, because it needs --peer-profile";
   const TopicArn = await createTopic(owner);
-  const deadLetters = await createQueue(owner, TopicArn);
-  const queue = await createQueue(peer, TopicArn);
+  const deadLetters = await createQueue(owner, [TopicArn]);
+  const queue = await createQueue(peer, [TopicArn]);
   const role = await assumeNewRole(peer, { Action: "sns:ConfirmSubscription", Resource: TopicArn });
   const { SubscriptionArn } = await owner.sns.send(
     createSubscribeCommand(TopicArn, queue, {
@@ -103,7 +103,7 @@ async function deleteTwice(sandbox: Sandbox): Promise<string> {
 
 async function changeSubscriptionByTopic(sandbox: Sandbox): Promise<string> {
   const topicArn = await createTopic(sandbox);
-  const queue = await createQueue(sandbox, topicArn);
+  const queue = await createQueue(sandbox, [topicArn]);
   const { SubscriptionArn } = await sandbox.sns.send(createSubscribeCommand(topicArn, queue));
   const { sns } = await assumeNewRole(sandbox, {
     Action: ["sns:SetSubscriptionAttributes", "sns:Unsubscribe"],
@@ -206,7 +206,7 @@ async function subscribe(
   filter?: object,
 ): Promise<{ topicArn: string; queue: Queue; response: string }> {
   const topicArn = await createTopic(sandbox);
-  const queue = await createQueue(sandbox, topicArn);
+  const queue = await createQueue(sandbox, [topicArn]);
   const attributes = filter && { FilterPolicy: JSON.stringify(filter) };
   const command = createSubscribeCommand(topicArn, queue, attributes);
   const response = await describeResponse(sandbox.sns.send(command));
