@@ -55,7 +55,12 @@ export function createResourceInventory(options: InventoryOptions): ResourceInve
 async function listByPrefix({ own, sqs, sns }: InventoryOptions): Promise<DynamicResource[]> {
   // An empty name gives the prefix that all names of that kind share.
   const topics = await listTopicNames(sns, own.topicArn(own.topic("")));
-  const queuePrefixes = [own.queue(""), own.clientQueue(""), own.temporary("")];
+  const queuePrefixes = [
+    own.queue(""),
+    own.clientQueue(""),
+    own.temporary(""),
+    own.setAsideQueue(""),
+  ];
   const queues = await Promise.all(queuePrefixes.map((prefix) => listQueueNames(sqs, prefix)));
   return [
     ...topics.map((name): DynamicResource => ({ service: "sns", name })),

@@ -6,6 +6,7 @@ import {
   SetQueueAttributesCommand,
   type SQSClient,
 } from "@aws-sdk/client-sqs";
+import { getTargetKey } from "../../core/broker/set-aside/targets.ts";
 import type { ResourceSettings } from "../../core/config/deployment/settings.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { findExisting, listExisting } from "../../core/destination/existing.ts";
@@ -172,14 +173,18 @@ function buildTags(
   resource: Resource,
   physicalName: string,
 ): Record<string, string> {
-  const name =
-    resource.make === "own-queue" ? resource.queue : toDestinationKey(resource.destination);
+  const name = getLogicalName(resource);
   const isTaggable = /^[\p{L}\p{Z}\p{N}_.:/=+\-@]{1,256}$/u.test(name);
   return {
     "spanmq:network": network,
     "spanmq:broker": own.location.id,
     "spanmq:destination": isTaggable ? name : physicalName,
   };
+}
+
+function getLogicalName(resource: Resource): string {
+  if (resource.make === "destination") return toDestinationKey(resource.destination);
+  return resource.make === "own-queue" ? resource.queue : getTargetKey(resource.queue.target);
 }
 
 /**
@@ -208,6 +213,7 @@ export function getResourceEndpoint(
   addressResolver: AddressResolver,
   resource: Resource,
 ): Endpoint {
+  if (resource.make === "set-aside") return addressResolver.queueOf(resource.queue);
   if (resource.make === "own-queue")
     return addressResolver.queueOf({ to: "own-queue", queue: resource.queue });
   const { destination } = resource;

@@ -1,3 +1,4 @@
+import { getTargetKey } from "../../core/broker/set-aside/targets.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
@@ -35,7 +36,7 @@ export interface AddressResolver {
   topicOf(topic: Destination): TopicEndpoint;
   /**
    * A local queue in which messages wait: a JMS queue, a client queue (`private` or `own-queue`,
-   * serving one consumer or subscription), or a link's undelivered queue.
+   * serving one consumer or subscription), a link's undelivered queue or a set-aside queue.
    */
   queueOf(queue: DrainableQueue): QueueEndpoint;
   /** The queue at the receiving broker into which a link (a one-way connection) delivers. */
@@ -105,6 +106,7 @@ function resolveTarget(resolver: AddressResolver, target: Target): Endpoint | un
     case "queue":
     case "private":
     case "own-queue":
+    case "set-aside":
       return resolver.queueOf(target);
     case "topic":
       return resolver.topicOf(target.destination);
@@ -126,6 +128,7 @@ function resolveQueue(own: Addresses, queue: DrainableQueue): QueueEndpoint {
 
 function getQueueName(own: Addresses, queue: DrainableQueue): string {
   if (queue.to === "queue") return own.resourceName(queue.destination);
+  if (queue.to === "set-aside") return own.setAsideQueue(getTargetKey(queue.target));
   if (queue.to === "undelivered") {
     return own.undeliveredQueue(getConnectorName(queue.link), queue.fifo);
   }

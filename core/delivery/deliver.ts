@@ -50,7 +50,7 @@ export interface DeliveryStrategy<P, D extends Delivery<P>> {
    * Redirects a message that its target may already have to a queue that feeds only that target.
    * Without such a queue, the outcome is `retry`.
    */
-  park?(delivery: D): D | undefined;
+  park?(delivery: D, sendResult: DeliverySendResult<P>): D | undefined;
   /** True for a multi-target plan, where only the claim records which targets accepted. */
   mayBePartlySent?(delivery: D): boolean;
   /** Runs between send and settle, to store what must be known before the source is deleted. */
@@ -220,7 +220,7 @@ function parkInDoubt<P, D extends Delivery<P>>(
     sends,
     (sent): Claimed<D> | undefined => {
       if (isAccepted(sent) || findRejection(strategy, sent)) return undefined;
-      const delivery = strategy.park?.(sent.delivery);
+      const delivery = strategy.park?.(sent.delivery, sent.sendResult);
       return delivery && { ...sent, delivery };
     },
     (toPark) => sendClaimed(strategy, toPark),
@@ -251,7 +251,7 @@ function findRejection<P, D extends Delivery<P>>(
   { mayBePartlySent, park }: DeliveryStrategy<P, D>,
   { delivery, sendResult, takenOver }: Sent<P, D>,
 ): Rejection | undefined {
-  const canWait = mayBePartlySent?.(delivery) || park?.(delivery) !== undefined;
+  const canWait = mayBePartlySent?.(delivery) || park?.(delivery, sendResult) !== undefined;
   return getDefiniteRejection(sendResult, takenOver, canWait);
 }
 

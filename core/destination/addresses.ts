@@ -67,6 +67,8 @@ export function getBrokerAddresses(
     /** At a link's sending broker: holds messages that could not be delivered over the link. */
     undeliveredQueue: (connector: string, fifo = false) =>
       buildName("sys", getLaneName(`undelivered.${connector}`, fifo)),
+    /** Holds the messages that one local target has rejected. It is created on demand. */
+    setAsideQueue: (targetKey: string) => buildName("rej", targetKey),
     /** At a link's receiving broker: receives the messages that cross the link. */
     inboundQueue: (from: BrokerId, connector: string, fifo = false) =>
       buildName("in", getLaneName(`${from}.${connector}`, fifo)),

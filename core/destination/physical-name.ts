@@ -3,9 +3,10 @@ import { fifoSuffix, isFifoName, withoutFifoSuffix } from "./fifo.ts";
 
 /**
  * The resource kind within an AWS name: system resource (`sys`), queue (`q`), topic (`t`), client
- * queue (`s`), a link's inbound queue (`in`) or temporary destination (`tmp`).
+ * queue (`s`), a link's inbound queue (`in`), temporary destination (`tmp`) or the set-aside queue
+ * for rejected messages (`rej`).
  */
-export type PhysicalKind = "sys" | "q" | "t" | "s" | "in" | "tmp";
+export type PhysicalKind = "sys" | "q" | "t" | "s" | "in" | "tmp" | "rej";
 
 export interface PhysicalNameOptions {
   /** The maximum length, including `.fifo`: 80 for SQS (the default) or 256 for SNS. */
@@ -24,7 +25,7 @@ export interface DecodedName {
   readonly name: string;
 }
 
-const physicalNamePattern = /^spanmq-(\w+)-(\w+)-(sys|q|t|s|in|tmp)-([A-Za-z0-9_-]+)(\.fifo)?$/;
+const physicalNamePattern = /^spanmq-(\w+)-(\w+)-(sys|q|t|s|in|tmp|rej)-([A-Za-z0-9_-]+)(\.fifo)?$/;
 
 /**
  * Converts a JMS name to a readable, unique AWS resource name. For example, queue `orders.new` on

@@ -16,7 +16,13 @@ const destination = z.strictObject({
   kind: z.enum(["queue", "topic", "temp-queue", "temp-topic"]),
   name: nonEmptyString,
 });
+const localTarget = z.union([
+  z.strictObject({ to: z.enum(["queue", "topic"]), destination }),
+  z.strictObject({ to: z.literal("own-queue"), queue: nonEmptyString }),
+  z.strictObject({ to: z.literal("dead-letters") }),
+]);
 const drainableQueue = z.union([
+  z.strictObject({ to: z.literal("set-aside"), target: localTarget }),
   z.strictObject({ to: z.literal("queue"), destination }),
   z.strictObject({ to: z.enum(["private", "own-queue"]), queue: nonEmptyString }),
   z.strictObject({
@@ -101,6 +107,7 @@ const controlEventSchema = z.discriminatedUnion("event", [
     due: nonNegativeInt.optional(),
     unmarked: z.literal(true).optional(),
   }),
+  z.object({ event: z.literal("rejected"), target: localTarget, why: z.string() }),
   z.object({ event: z.literal("expire"), connection: nonEmptyString }),
   z.object({
     event: z.literal("probe"),
@@ -124,6 +131,7 @@ const controlEventSchema = z.discriminatedUnion("event", [
       complete: z.boolean(),
       failed: z.literal(true).optional(),
       refused: z.literal(true).optional(),
+      why: z.string().optional(),
       spent: z.literal(true).optional(),
       dueAt: nonNegativeInt.optional(),
       behind: z.array(nonEmptyString).optional(),

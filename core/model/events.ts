@@ -5,7 +5,7 @@ import type { LinkCommand } from "../link/link.ts";
 import type { Hello } from "../message/hello.ts";
 import type { HeaderEncoding } from "../message/wire/text.ts";
 import type { ConnectionState } from "../presence/presence.ts";
-import type { DrainableQueue } from "../routing/plan.ts";
+import type { DrainableQueue, LocalTarget } from "../routing/plan.ts";
 
 /**
  * A message for a broker's control function, which maintains consumers, links and routing state.
@@ -47,6 +47,8 @@ export type ControlEvent =
       readonly fifo?: true;
       readonly at: number;
     }
+  /** A local target has rejected a message for a minute, so it needs a set-aside queue. */
+  | { readonly event: "rejected"; readonly target: LocalTarget; readonly why: string }
   /** Reconcile the destination's routing, subscriptions and demand with its consumers. */
   | { readonly event: "judge"; readonly destination: DestinationKey }
   /** Create the destination's queue or topic on first use. */
@@ -130,6 +132,8 @@ export interface DrainResult extends DrainRequest {
   readonly failed?: true;
   /** The drain stopped because a whole batch could not be delivered. */
   readonly refused?: true;
+  /** For a set-aside queue: the error of the last send that failed. */
+  readonly why?: string;
   /** A paced drain stopped at the rate limit. Its messages wait until `dueAt`. */
   readonly spent?: true;
   /** When the remaining messages need another drain, even if nothing else changes. */

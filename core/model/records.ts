@@ -8,7 +8,7 @@ import type { Hello, PublicKey } from "../message/hello.ts";
 import type { GroupBucket } from "../ownership/groups.ts";
 import type { DurableSubscription } from "../presence/durable.ts";
 import type { ConnectionRecord, PresenceRecord } from "../presence/presence.ts";
-import type { SubscriptionTarget } from "../routing/plan.ts";
+import type { LocalTarget, SubscriptionTarget } from "../routing/plan.ts";
 import type { DestinationView } from "../routing/view.ts";
 
 // The records of a broker's state table. They are stored as JSON and read without validation, so
@@ -49,6 +49,21 @@ export interface BrokerRecord {
   readonly destroyApprovedAt?: number;
   /** The clients that subscribe to advisories. Absent if there are none. */
   readonly advisorySubscribers?: readonly AdvisorySubscriber[];
+  /** The set-aside queues that are in use. Absent if there are none. */
+  readonly setAside?: readonly SetAsideEntry[];
+}
+
+/** A local target whose rejected messages wait in a set-aside queue. */
+export interface SetAsideEntry {
+  readonly target: LocalTarget;
+  /** The target's latest error. */
+  readonly why: string;
+  /** When that error was recorded. */
+  readonly requestedAt: number;
+  /** Dispatch sets nothing aside before this time. */
+  readonly usableAt: number;
+  /** When dispatch was told to set nothing more aside. The entry ends once the queue is empty. */
+  readonly closingAt?: number;
 }
 
 /** A destination whose SQS queue or SNS topic exists on this broker. */

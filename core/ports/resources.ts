@@ -1,5 +1,6 @@
 import type { Destination } from "../destination/destination.ts";
 import type { PublicKey } from "../message/hello.ts";
+import type { SetAsideQueue } from "../routing/plan.ts";
 
 /** A queue or topic to create or delete. `make` names its kind. */
 export type Resource =
@@ -10,7 +11,8 @@ export type Resource =
       readonly visibilitySeconds?: number;
     }
   /** A client queue: a consumer's private queue, or the queue of a topic subscription. */
-  | { readonly make: "own-queue"; readonly queue: string };
+  | { readonly make: "own-queue"; readonly queue: string }
+  | { readonly make: "set-aside"; readonly queue: SetAsideQueue };
 
 /**
  * Creates and deletes queues and topics at run time, outside CloudFormation. Both methods are

@@ -10,16 +10,27 @@ export interface LinkLane {
 
 /** A queue or topic that the broker can send to. */
 export type Target =
-  | { readonly to: "queue"; readonly destination: Destination }
+  | LocalTarget
   /** A queue that only one queue consumer reads. */
   | { readonly to: "private"; readonly queue: string }
-  /** The queue of a client's topic subscription, or a connection's inbox. */
-  | { readonly to: "own-queue"; readonly queue: string }
-  | { readonly to: "topic"; readonly destination: Destination }
   | ({ readonly to: "link" } & LinkLane)
   /** The queue of messages that wait for one link. */
   | ({ readonly to: "undelivered" } & LinkLane)
+  | SetAsideQueue;
+
+/** A target that can have a set-aside queue. */
+export type LocalTarget =
+  | { readonly to: "queue"; readonly destination: Destination }
+  /** The queue of a client's topic subscription, or a connection's inbox. */
+  | { readonly to: "own-queue"; readonly queue: string }
+  | { readonly to: "topic"; readonly destination: Destination }
   | { readonly to: "dead-letters" };
+
+/** The queue of messages that wait until a local target accepts sends again. */
+export interface SetAsideQueue {
+  readonly to: "set-aside";
+  readonly target: LocalTarget;
+}
 
 /** A topic subscriber that the broker can send to directly, without SNS. */
 export type Subscriber = Extract<Target, { readonly to: "own-queue" | "link" }>;
@@ -32,11 +43,12 @@ export type SubscriptionTarget =
 
 /**
  * A queue whose waiting messages the broker can scan (drain). A backlog is rerouted, and an
- * undelivered queue is sent to its link. A durable subscription's messages are only re-sent before
+ * undelivered or set-aside queue is sent to its target. A durable subscription's messages are only re-sent before
  * their retention ends.
  */
 export type DrainableQueue =
   | BacklogQueue
+  | SetAsideQueue
   | Extract<Target, { readonly to: "undelivered" | "own-queue" }>;
 
 /** A destination's queue, or the private queue of a consumer that has disconnected. */
@@ -60,6 +72,8 @@ type SendReason =
   | "temporary-destination"
   /** A subscriber's selector matched. */
   | "selected"
+  /** The message was set aside, and its target is tried again. */
+  | "set-aside"
   /** The message is re-sent to its queue before it reaches an SQS retention or receive limit. */
   | "sent-anew";
 /** A remote consumer exists, but `evaluateForward` does not let the message cross the link. */
@@ -107,8 +121,9 @@ type DeadLetterReason =
   | "too-large"
   | "redelivery-limit"
   | "not-creatable"
+  | "target-refused"
   | "reply-queue-gone";
-type RetryReason = "unknown-destination" | "not-ready" | "group-unavailable";
+type RetryReason = "behind-set-aside" | "unknown-destination" | "not-ready" | "group-unavailable";
 
 /** The reasons in logs and metrics. Those listed here by value arise outside routing. */
 export type Reason =
@@ -152,11 +167,16 @@ interface DeadLetterPlan {
  * A routing decision and its reason. A message can have several, such as one per composite part.
  * Plans are stored in the audit table for retries, so field names and values must not change.
  */
-export type Plan =
+export type Plan = DirectPlan & {
+  /** The message goes to its target's set-aside queue first. */
+  readonly setAside?: true;
+};
+
+type DirectPlan =
   /** Sends to one target. */
   | {
       readonly plan: "hand-over";
-      readonly target: Target;
+      readonly target: Exclude<Target, SetAsideQueue>;
       readonly destination: Destination;
       readonly reason: SendReason;
     }
@@ -164,6 +184,8 @@ export type Plan =
   | {
       readonly plan: "fan-out";
       readonly targets: readonly Subscriber[];
+      /** The subscribers' queues whose copies are set aside, behind earlier FIFO messages. */
+      readonly setAsideFor?: readonly string[];
       readonly destination: Destination;
       readonly reason: SendReason;
     }

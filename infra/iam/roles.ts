@@ -11,6 +11,7 @@ import {
   getAllQueuesArnPattern,
   getClientQueueArnPattern,
   getDestinationQueueArnPattern,
+  getSetAsideArnPattern,
   getTemporaryArnPattern,
   getTopicArnPattern,
   publishedDemandCondition,
@@ -36,6 +37,7 @@ export function getDispatchPermissions(topology: Topology): readonly Permission[
       actions: receiveActions,
       resources: [
         ...[local.ingressQueue, ...inbounds, ...undelivered].map(local.queueArn),
+        getSetAsideArnPattern(local),
         getDestinationQueueArnPattern(local),
         getClientQueueArnPattern(local),
       ],
@@ -44,6 +46,7 @@ export function getDispatchPermissions(topology: Topology): readonly Permission[
       actions: ["sqs:SendMessage"],
       resources: [
         ...[local.controlQueue, local.deadLettersQueue, ...undelivered].map(local.queueArn),
+        getSetAsideArnPattern(local),
         getDestinationQueueArnPattern(local),
         getClientQueueArnPattern(local),
       ],
@@ -82,6 +85,7 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
     local.queueArn(local.undeliveredQueue(name, fifo)),
   );
   const queues = [getDestinationQueueArnPattern(local), getClientQueueArnPattern(local)];
+  const createdQueues = [...queues, getSetAsideArnPattern(local)];
   return [
     { actions: receiveActions, resources: [local.queueArn(local.controlQueue)] },
     {
@@ -103,10 +107,10 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
       resources: peers.map((peer) => peer.tableArn(peer.stateTable)),
       conditions: publishedDemandCondition,
     },
-    { actions: ["sqs:GetQueueAttributes"], resources: [...queues, ...undelivered] },
+    { actions: ["sqs:GetQueueAttributes"], resources: [...createdQueues, ...undelivered] },
     {
       actions: ["sqs:CreateQueue", "sqs:TagQueue"],
-      resources: queues,
+      resources: createdQueues,
       conditions: requireDynamicResourceTags("RequestTag", local),
     },
     {
@@ -159,6 +163,7 @@ export function getDeploymentPermissions({ local, peers }: Topology): readonly P
     getDestinationQueueArnPattern(local),
     getClientQueueArnPattern(local),
     getTemporaryArnPattern(local),
+    getSetAsideArnPattern(local),
   ];
   return [
     {

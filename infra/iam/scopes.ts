@@ -18,6 +18,11 @@ export function getClientQueueArnPattern(broker: Addresses): string {
   return broker.queueArn(`${broker.clientQueue("")}*`);
 }
 
+/** Matches the queues that hold the messages that a broker's local targets have rejected. */
+export function getSetAsideArnPattern(broker: Addresses): string {
+  return broker.queueArn(`${broker.setAsideQueue("")}*`);
+}
+
 /** Matches a broker's temporary destinations. */
 export function getTemporaryArnPattern(broker: Addresses): string {
   return broker.queueArn(`${broker.temporary("")}*`);

@@ -5,6 +5,7 @@ import { isFifo, isFifoName } from "../../destination/fifo.ts";
 import type { LinkId } from "../../ids.ts";
 import type { Counters, StateStore } from "../../ports/state.ts";
 import type { DrainableQueue } from "../../routing/plan.ts";
+import { getTargetKey } from "../set-aside/targets.ts";
 
 /**
  * Returns the key of a queue in drain records and counters. A queue's backlog is the messages that
@@ -20,6 +21,8 @@ export function getBacklogKey(target: DrainableQueue): string {
       return `own|${target.queue}`;
     case "undelivered": // Messages that wait for one link to another broker.
       return target.fifo ? `undelivered|${target.link}|fifo` : `undelivered|${target.link}`;
+    case "set-aside": // Messages that a local target has rejected.
+      return `set-aside|${getTargetKey(target.target)}`;
     default:
       return target satisfies never;
   }
@@ -54,6 +57,7 @@ export function listUndeliveredQueues({ link, fifo }: Pick<NetworkConnector, "li
 
 export function isFifoBacklog(target: DrainableQueue): boolean {
   if (target.to === "queue") return isFifo(target.destination);
+  if (target.to === "set-aside") return isFifoName(getTargetKey(target.target));
   return target.to === "undelivered" ? target.fifo === true : isFifoName(target.queue);
 }
 

@@ -13,6 +13,8 @@ import { handleHello, handleProbeReply, probeLink } from "./links/handshake.ts";
 import { handlePeerShutdown } from "./links/shutdown.ts";
 import { checkBacklog } from "./maintenance/backlog-check.ts";
 import { applyDeployment } from "./maintenance/deploy.ts";
+import { checkSetAside, handleSetAsideDrained } from "./set-aside/check.ts";
+import { openSetAside } from "./set-aside/entries.ts";
 import type { ControlPorts, EventEffects } from "./shared/types.ts";
 import { discoverSubscriptions } from "./subscriptions/discovery.ts";
 
@@ -69,11 +71,16 @@ export async function applyEvent(
     case "look":
       // `unmarked`: dispatch held messages in the queue (`place`) but failed to count them.
       if (event.unmarked) await ports.counters.add(getBacklogCounterName(event.place), 1);
-      await checkBacklog(ports, event.place, now, event.due);
+      if (event.place.to === "set-aside") await checkSetAside(ports, broker, event.place, now);
+      else await checkBacklog(ports, event.place, now, event.due);
+      return noEffects;
+    case "rejected":
+      await openSetAside(ports, event.target, event.why, now);
       return noEffects;
     case "pass-result":
-      if ((await recordDrainResult(ports, event.result, now)) === "recorded")
-        await handlePrivateQueueDrained(ports, event.result, now);
+      if ((await recordDrainResult(ports, event.result, now)) === "stale") return noEffects;
+      await handlePrivateQueueDrained(ports, event.result, now);
+      await handleSetAsideDrained(ports, event.result, now);
       return noEffects;
     case "effective": // A peer confirms that it now routes to this broker's consumers.
       await recordDemandAck(ports.stateStore, event);

@@ -27,6 +27,7 @@ export async function storeConfiguration(
       keys: [key, ...olderKeys],
       peerKeys: stored?.peerKeys ?? {},
       ...(stored?.advisorySubscribers && { advisorySubscribers: stored.advisorySubscribers }),
+      ...(stored?.setAside && { setAside: stored.setAside }),
       ...planUpgrade(stored, config),
     };
   });

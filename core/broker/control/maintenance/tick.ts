@@ -8,7 +8,9 @@ import type { StateStore, TableIdentity } from "../../../ports/state.ts";
 import { findOrphanedQueues, getConnectionPhase } from "../../../presence/connection.ts";
 import type { ConnectionRecord } from "../../../presence/presence.ts";
 import type { DestinationView } from "../../../routing/view.ts";
+import { createBacklogCheck } from "../../backlog/check-events.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { getSetAsideQueue } from "../../set-aside/targets.ts";
 import {
   connectionRows,
   discoveryRows,
@@ -56,6 +58,9 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
   const discoveries = await discoveryRows(stateStore).list();
   const checks = [
     ...(await listDueChecks(ports, broker.slice, connections, views, now)),
+    ...(broker.setAside ?? []).map(({ target }) =>
+      createBacklogCheck(identity.self, getSetAsideQueue(target)),
+    ),
     ...listDueDiscoveries(identity, views, discoveries, now, getOwnExisting(broker.slice)),
   ];
 

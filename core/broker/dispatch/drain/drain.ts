@@ -12,7 +12,8 @@ import {
   type Pace,
 } from "./pace.ts";
 import { needsRenewal, renewRecords } from "./renewal.ts";
-import { type RerouteResult, rerouteRecords, staysInQueue } from "./reroute.ts";
+import { rerouteRecords, staysInQueue } from "./reroute.ts";
+import type { RerouteResult } from "./types.ts";
 
 /**
  * `views` (the destinations' routing tables) must not be cached: a drain has to see at least the
@@ -31,6 +32,8 @@ export interface DrainReport extends DrainResult {
 const maxKeptRecords = 50_000;
 /** The limit for a drain that must not run for long. Another drain follows a second later. */
 const maxMovedInShortDrain = 500;
+/** A target may reject only some set-aside messages, so a drain tries this many before it stops. */
+const maxFailedSetAside = 100;
 
 /** A drain in progress. `DrainResult` describes the fields of `progress`. */
 interface Drain {
@@ -48,6 +51,7 @@ interface Drain {
     refused?: true;
     /** The drain stopped at a rate limit. */
     spent?: true;
+    why?: string;
   };
   pace: Pace;
 }
@@ -159,9 +163,9 @@ async function receiveBatch(
 }
 
 /**
- * A durable subscription's messages (`own-queue`) never move. Messages parked for a link stay
+ * A durable subscription's messages (`own-queue`) never move. Parked and set-aside messages stay
  * during a renewal (a drain that resends old messages before SQS's retention ends), because their
- * link may still be down.
+ * target may still be down.
  */
 async function rerouteIfAllowed(
   ports: DrainPorts,
@@ -172,7 +176,8 @@ async function rerouteIfAllowed(
   const now = clock();
   const queue = request.place;
   const isRenewal = request.olderThan !== undefined;
-  if (queue.to === "own-queue" || (queue.to === "undelivered" && isRenewal))
+  const isForOneTarget = queue.to === "undelivered" || queue.to === "set-aside";
+  if (queue.to === "own-queue" || (isForOneTarget && isRenewal))
     return records.map((record) => ({ record, status: "stays" }));
   return rerouteRecords(ports, broker, queue, records, now, hasTimeLeft);
 }
@@ -230,8 +235,15 @@ function summarizeBatch(
 }
 
 /** If a whole batch failed or hit the rate limit, the rest of the backlog is not worth trying. */
-function noteBlockedBatch({ request, progress }: Drain, results: readonly RerouteResult[]): void {
-  if (results.every(({ status }) => status === "failed")) progress.refused = true;
+function noteBlockedBatch(
+  { request, progress, kept }: Drain,
+  results: readonly RerouteResult[],
+): void {
+  const isSetAside = request.place.to === "set-aside";
+  const why = results.find((result) => result.why)?.why;
+  if (isSetAside && why) progress.why = why;
+  const hasTriedEnough = !isSetAside || kept.length >= maxFailedSetAside;
+  if (hasTriedEnough && results.every(({ status }) => status === "failed")) progress.refused = true;
   // Only a `paced` drain stops at a rate limit. Any other reads on, to scan the whole queue.
   if (request.paced && results.every(({ rateLimited }) => rateLimited)) progress.spent = true;
 }
@@ -245,10 +257,11 @@ function canContinue(drain: Drain): boolean {
 
 /**
  * Local consumers cannot see kept records until the drain ends. For parked FIFO messages, control
- * checks between drains whether the link has been stopped.
+ * checks between drains whether the link has been stopped. For set-aside ones, it checks whether
+ * the queue can be closed.
  */
 function mustBeShort({ request: { place: queue }, kept }: Drain): boolean {
-  if (queue.to === "undelivered") return isFifoBacklog(queue);
+  if (queue.to === "undelivered" || queue.to === "set-aside") return isFifoBacklog(queue);
   return kept.some(({ isForLocalConsumers }) => isForLocalConsumers);
 }
 

@@ -6,7 +6,8 @@ import type { BacklogQueue, Plan } from "../../../routing/plan.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
-import { createClaimKeyResolver, type RerouteResult } from "./reroute.ts";
+import { createClaimKeyResolver } from "./reroute.ts";
+import type { RerouteResult } from "./types.ts";
 
 /** The `maxReceiveCount` of the queues that SpanMQ creates. */
 const defaultReceiveLimit = 1_000;
@@ -35,7 +36,7 @@ export function needsRenewal(
  * count. Returns the old records that can now be deleted.
  *
  * A renewal increments the message's `copies` field in the SpanMQ header attribute. A record is
- * resent unchanged instead if it is parked for a link, belongs to a subscription, cannot be decoded
+ * resent unchanged instead if it is parked or set aside, belongs to a subscription, cannot be decoded
  * or has no room for the header.
  *
  * Crash window: a crash between send and delete leaves two copies. The next drain drops the old one

@@ -14,7 +14,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { BacklogRecord } from "../../../ports/queues.ts";
 import type { SendRequest } from "../../../ports/send.ts";
-import type { BacklogQueue, DrainableQueue } from "../../../routing/plan.ts";
+import type { BacklogQueue, DrainableQueue, SetAsideQueue } from "../../../routing/plan.ts";
 import { rejectedRetryMs } from "../../backlog/check-events.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import type { IntakePorts } from "../intake/intake.ts";
@@ -35,26 +35,12 @@ import type {
   PlannedMessage,
   RoutableMessage,
 } from "../shared/types.ts";
+import { needsRouting, resendSetAside } from "./set-aside.ts";
+import type { RerouteResult } from "./types.ts";
 
 type UndeliveredQueue = Extract<DrainableQueue, { readonly to: "undelivered" }>;
-
-/** What happened to one record that a drain (a scan of a queue's waiting messages) received. */
-export interface RerouteResult {
-  readonly record: BacklogRecord;
-  /**
-   * What the drain should do with the record.
-   * - `moved`: delete it. The message was sent on, or dropped on purpose.
-   * - `failed`: keep it. The send failed, or another handler holds the claim.
-   * - `stays`: keep it. No send was attempted.
-   */
-  readonly status: "moved" | "failed" | "stays";
-  /** When to try again, in milliseconds since the epoch. */
-  readonly retryAt?: number;
-  /** The record is waiting for the next rate window. */
-  readonly rateLimited?: true;
-  /** The message and its new plan, if the record was decoded and routed. */
-  readonly planned?: PlannedMessage;
-}
+/** A queue whose messages can be routed again. */
+type RoutedQueue = BacklogQueue | SetAsideQueue;
 
 /**
  * Tries to move waiting records on. Records in a consumer queue are routed again. Records parked in
@@ -66,20 +52,21 @@ export interface RerouteResult {
 export async function rerouteRecords(
   ports: IntakePorts,
   broker: BrokerRecord,
-  queue: BacklogQueue | UndeliveredQueue,
+  queue: RoutedQueue | UndeliveredQueue,
   records: readonly BacklogRecord[],
   now: number,
   hasTimeLeft: () => boolean,
 ): Promise<readonly RerouteResult[]> {
   const { events, flush } = createEventBuffer(ports.events);
   const bufferedPorts = { ...ports, events };
-  const rerouteWave = (wave: readonly BacklogRecord[]) =>
-    queue.to === "undelivered"
-      ? resendToLink(bufferedPorts, broker, queue, wave, now)
-      : rerouteBacklog(bufferedPorts, broker, queue, wave, now);
+  const rerouteWave = (wave: readonly BacklogRecord[]) => {
+    if (queue.to === "undelivered") return resendToLink(bufferedPorts, broker, queue, wave, now);
+    if (queue.to === "set-aside") return retrySetAside(bufferedPorts, broker, queue, wave, now);
+    return rerouteBacklog(bufferedPorts, broker, queue, wave, now);
+  };
   const results = await processInWaves<BacklogRecord, RerouteResult>(records, rerouteWave, {
     processRun: async (run) =>
-      queue.to === "undelivered"
+      queue.to === "undelivered" || queue.to === "set-aside"
         ? []
         : rerouteRun(bufferedPorts, broker, queue, run, now, hasTimeLeft),
     blocksGroup: ({ status }) => status !== "moved",
@@ -152,10 +139,33 @@ async function applyRateLimits(
   return acquireRateSlots(counters, linkSends, createPolicyResolver(destinationPolicies), now);
 }
 
+/** A failed attempt costs two audit writes per message, and the repair may take days. */
+const setAsideRetryMs = 60_000;
+
+/** Routes set-aside queue messages again, and resends the other records unchanged. */
+async function retrySetAside(
+  ports: IntakePorts,
+  broker: BrokerRecord,
+  queue: SetAsideQueue,
+  records: readonly BacklogRecord[],
+  now: number,
+): Promise<readonly RerouteResult[]> {
+  const toRoute = records.filter((record) => needsRouting(queue, record, now));
+  const toResend = records.filter((record) => !toRoute.includes(record));
+  const results = [
+    ...(toRoute.length > 0 ? await rerouteBacklog(ports, broker, queue, toRoute, now) : []),
+    ...(await resendSetAside(ports, broker, queue, toResend, now)),
+  ];
+  return records.map((record) => {
+    const result = results.find((each) => each.record === record) as RerouteResult;
+    return result.status === "moved" ? result : { ...result, retryAt: now + setAsideRetryMs };
+  });
+}
+
 async function rerouteBacklog(
   ports: IntakePorts,
   broker: BrokerRecord,
-  queue: BacklogQueue,
+  queue: RoutedQueue,
   records: readonly BacklogRecord[],
   now: number,
 ): Promise<readonly RerouteResult[]> {
@@ -207,12 +217,14 @@ async function rerouteRun(
 function decodeRecords(
   { identity }: IntakePorts,
   broker: BrokerRecord,
-  queue: BacklogQueue,
+  queue: RoutedQueue,
   records: readonly BacklogRecord[],
 ): readonly RoutableMessage[] {
   const decode = createDecoder({ kind: "backlog", queue }, identity, broker);
   return records.flatMap((record): RoutableMessage[] => {
     const arrival = decode(record);
+    // A set-aside message is newer than the backlog, so it is routed like a new arrival.
+    if (queue.to === "set-aside" && arrival.arrival === "message") return [arrival];
     return arrival.arrival === "message"
       ? splitByDestination(arrival).map((routable) => ({ ...routable, arrivedAt: record.sentAt }))
       : [];
@@ -222,7 +234,7 @@ function decodeRecords(
 function createDeliveryOptions(
   { counters }: IntakePorts,
   broker: BrokerRecord,
-  queue: BacklogQueue,
+  queue: RoutedQueue,
 ): DeliveryOptions {
   return {
     getClaimKey: createClaimKeyResolver(queue),
@@ -279,14 +291,15 @@ function toRerouteResult(
   if (!result) return { ...base, status: planned.plan.plan === "drop" ? "moved" : "stays" };
   if (isComplete(result)) return { ...base, status: "moved" };
   const delayMs = result.outcome === "in-progress" ? result.retryAfterMs : rejectedRetryMs;
-  return { ...base, status: "failed", retryAt: now + delayMs };
+  const why = "sendResult" in result && "why" in result.sendResult && result.sendResult.why;
+  return { ...base, status: "failed", retryAt: now + delayMs, ...(why && { why }) };
 }
 
 /**
  * Claims records by SQS message id, because the same message may return to this queue later. Under
  * its own id, the audit table would then drop it as a duplicate.
  */
-export function createClaimKeyResolver(queue: BacklogQueue) {
+export function createClaimKeyResolver(queue: RoutedQueue) {
   return ({ ref, isCopy, message }: PlannedMessage): ClaimKey => {
     const key = getBacklogClaimKey(getBacklogKey(queue), ref);
     return isCopy ? `${key}|${toDestinationKey(message.destination)}` : key;

@@ -12,8 +12,10 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Subscriptions } from "../../../ports/subscriptions.ts";
 import { getPlanLink } from "../../../routing/plan.ts";
+import { findSetAsideEntry } from "../../set-aside/targets.ts";
 import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
+import { keepBehindSetAside } from "../plan/set-aside.ts";
 import { expandMessage, withoutCopies } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
@@ -43,6 +45,7 @@ import {
   toRepeatedRecordOutcome,
 } from "./outcome.ts";
 import { requireProgress } from "./progress.ts";
+import { reportFailingTargets } from "./rejections.ts";
 
 export interface IntakePorts extends PlanPorts, DeliveryPorts {
   readonly subscriptions: Pick<Subscriptions, "confirm">;
@@ -115,13 +118,15 @@ async function dispatchWave(
   now: number,
 ): Promise<readonly RecordOutcome[]> {
   const wave = await decodeWave(ports, source, records);
-  const planned = await planWave(ports, wave, now);
+  const routed = await planWave(ports, wave, now);
+  const planned = await keepBehindSetAside(ports, routed, wave.broker, now);
   const unsent = planned.filter((entry) => !requiresSend(entry));
   const options = createDeliveryOptions(ports, wave);
   const results = await deliverMessages(ports, options, planned.filter(requiresSend), now);
   const nonMessageResults = await handleNonMessages(ports, wave);
   await adviseOfMessages(ports, wave.broker, planned, results, now);
   await notifyControl(ports, wave.arrivals, unsent, results);
+  await reportFailingTargets(ports, records, results, now);
   return toRecordOutcomes(wave, [...results, ...unsent], nonMessageResults);
 }
 
@@ -136,11 +141,16 @@ async function dispatchRun(
   // Runs are for queues, and these sources have only topic messages and consumers' reports.
   if (source.kind === "feed" || source.kind === "exhausted") return [];
   const wave = await decodeWave(ports, source, records);
-  const run = await planRun(ports, records, listMessages(wave), wave.broker, now);
+  const messages = listMessages(wave);
+  // Only a wave keeps its messages behind those that are set aside.
+  const destination = messages[0]?.message.destination;
+  if (destination && findSetAsideEntry(wave.broker, { to: "queue", destination })) return [];
+  const run = await planRun(ports, records, messages, wave.broker, now);
   const options = createDeliveryOptions(ports, wave);
   const results = await deliverRun(ports, options, run, now, hasTimeLeft);
   await adviseOfMessages(ports, wave.broker, [], results, now);
   await notifyControl(ports, [], [], results);
+  await reportFailingTargets(ports, records, results, now);
   return toRecordOutcomes(wave, results, new Map()).slice(0, results.length);
 }
 
@@ -207,6 +217,7 @@ function createDeliveryOptions(ports: IntakePorts, wave: Wave): DeliveryOptions 
     getClaimKey: createArrivalKeyResolver(wave),
     // If a link rejects a message, store it on this broker to be forwarded later.
     onRejection: "hold",
+    setAsideCounters: ports.counters,
     beforeSettle: (deliveries) => incrementBacklogCounters(ports.counters, deliveries),
     broker: wave.broker,
     unpackedRefs: new Set(wave.records.flatMap(({ ref, packRef }) => (packRef ? [ref] : []))),

@@ -7,7 +7,7 @@ import { countOverflow } from "../../../message/encode/attribute-layout.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Plan, Reason, Target } from "../../../routing/plan.ts";
 import { isSubscriberGone } from "../send/fan-out.ts";
-import { getPlanTarget } from "../send/requests.ts";
+import { getIntendedTarget, getPlanTarget } from "../send/requests.ts";
 import type { FanOutPart, MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 
 /** One thing that dispatch did with a record. Fields and values appear in logs and metrics. */
@@ -17,6 +17,7 @@ export interface Step {
    * - `handed-over`: sent to its target.
    * - `rested`: held in the destination's queue until it can be routed.
    * - `parked`: stored in a link's undelivered queue.
+   * - `set-aside`: stored until its local target accepts sends again.
    * - `given-back`: left for SQS to redeliver.
    * - `passed-on`: a link probe was passed to control, or an SNS subscription was confirmed.
    */
@@ -24,6 +25,7 @@ export interface Step {
     | "handed-over"
     | "rested"
     | "parked"
+    | "set-aside"
     | "dropped"
     | "dead-lettered"
     | "given-back"
@@ -177,6 +179,10 @@ function toPlanStep({
   const { reason } = plan;
   const diagnosis = { ...(failing && { failing }), ...(causes && { causes }) };
   const destination = toDestinationKey(message.destination);
+  if (plan.setAside) {
+    const target = getTargetName(getIntendedTarget(plan, message));
+    return { verdict: "set-aside", reason: "target-refused", destination, target };
+  }
   switch (plan.plan) {
     case "drop":
       return { verdict: "dropped", reason, destination, ...diagnosis };

@@ -54,7 +54,8 @@ export function planBacklogChecks(
 
 function getWaits({ plan }: MessageDeliveryResult["delivery"], now: number): BacklogWait[] {
   if (plan.plan === "park") return getParkedWaits(plan, now);
-  if (plan.plan !== "rest") return [];
+  // Control checks a set-aside queue every minute.
+  if (plan.plan !== "rest" || plan.setAside) return [];
   const queue = { to: "queue", destination: plan.destination } as const;
   // `behind-resting`: the message waits for older FIFO messages in the same queue.
   if (plan.reason === "behind-resting") return [{ queue, until: now + minBacklogWaitMs }];

@@ -24,6 +24,7 @@ import { BacklogCounterError, planBacklogChecks, recoverFromCounterError } from 
 import { chooseFallback, choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { sendToTargets } from "./fan-out.ts";
 import { encodeBatch, toOutgoingMessage, toSendRequest } from "./requests.ts";
+import { countSetAside, createSetAsideRedirect, type SetAsideRedirect } from "./set-aside.ts";
 
 export interface DeliveryPorts {
   readonly identity: BrokerIdentity;
@@ -56,7 +57,7 @@ export async function deliverMessages(
   const log: SendLog = { failedLinks: new Map(), fanOutParts: new Map() };
   const deliveries = assignClaimKeys(planned, options);
   const audit = applyAuditPolicy(ports.audit, deliveries, options);
-  const strategy = createStrategy({ ...ports, audit }, options, log);
+  const strategy = createStrategy({ ...ports, audit }, options, log, now);
   const results = await deliverOnce(strategy, deliveries, now);
   await notifyControl(ports, results, log, now);
   return attachFanOutParts(results, log);
@@ -92,16 +93,23 @@ function createStrategy(
   ports: DeliveryPorts,
   options: DeliveryOptions,
   log: SendLog,
+  now: number,
 ): DeliveryStrategy<Plan, MessageDelivery> {
-  const { broker, onRejection } = options;
+  const { broker, onRejection, setAsideCounters } = options;
   const { connectors } = broker.slice;
-  const send = (batch: readonly MessageDelivery[]) => encodeAndSend(ports, broker, batch, log);
+  const setAside: SetAsideRedirect = setAsideCounters
+    ? createSetAsideRedirect(broker, now)
+    : () => undefined;
+  const send = async (batch: readonly MessageDelivery[]) => {
+    const sendResults = await encodeAndSend(ports, broker, batch, log);
+    return setAsideCounters ? countSetAside(setAsideCounters, batch, sendResults) : sendResults;
+  };
   return {
     audit: ports.audit,
     attempt: ports.newAttempt(),
     handlerTimeoutMs: ports.handlerTimeoutMs,
     sendBatch: async (deliveries) => {
-      const report = await sendToTargets(deliveries, send, connectors);
+      const report = await sendToTargets(deliveries, send, connectors, setAside);
       for (const [delivery, parts] of report.parts) log.fanOutParts.set(delivery, parts);
       return report.sendResults;
     },
@@ -109,8 +117,10 @@ function createStrategy(
       ...delivery,
       plan: choosePlanAfterTakeover(storedPlan, delivery.plan, connectors),
     }),
-    chooseFallback: (delivery, rejection) => chooseFallback(delivery, rejection, onRejection),
-    park: parkDelivery,
+    chooseFallback: (delivery, rejection) =>
+      chooseFallback(delivery, rejection, onRejection) ?? setAside(delivery, rejection),
+    // After a takeover, a rejected message is set aside under the claim that it has.
+    park: (delivery, sendResult) => parkDelivery(delivery) ?? setAside(delivery, sendResult),
     mayBePartlySent: ({ plan }) => plan.plan === "fan-out",
     beforeSettle: (accepted) => runBeforeSettle(ports, options, accepted),
   };

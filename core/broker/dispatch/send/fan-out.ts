@@ -6,6 +6,7 @@ import type { SendResult } from "../../../ports/send.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import type { FanOutPart, MessageDelivery } from "../shared/types.ts";
 import { choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
+import { type SetAsideRedirect, toSetAside } from "./set-aside.ts";
 
 type SendBatch = (deliveries: readonly MessageDelivery[]) => Promise<readonly SendResult[]>;
 
@@ -24,6 +25,7 @@ export async function sendToTargets(
   deliveries: readonly MessageDelivery[],
   send: SendBatch,
   connectors: readonly NetworkConnector[],
+  setAside: SetAsideRedirect,
 ): Promise<SendReport> {
   const singles = deliveries.filter(({ plan }) => plan.plan !== "fan-out");
   const fanOuts = deliveries.filter(({ plan }) => plan.plan === "fan-out");
@@ -36,7 +38,8 @@ export async function sendToTargets(
   );
 
   const parts = new Map(fanOuts.map((fanOut): [MessageDelivery, FanOutPart[]] => [fanOut, []]));
-  for (const part of await parkFailedParts(sentParts, send)) parts.get(part.parent)?.push(part);
+  for (const part of await parkFailedParts(sentParts, send, setAside))
+    parts.get(part.parent)?.push(part);
   const sendResults = deliveries.map(
     (delivery) =>
       singleResults.get(delivery) ?? combineParts(delivery.plan, parts.get(delivery) ?? []),
@@ -50,9 +53,11 @@ function splitFanOut(
   connectors: readonly NetworkConnector[],
 ): readonly Omit<FanOutPart, "sendResult">[] {
   if (parent.plan.plan !== "fan-out") return [];
-  const { targets, destination, reason } = parent.plan;
+  const { targets, destination, reason, setAsideFor = [] } = parent.plan;
   return targets.map((target) => {
     const direct: Plan = { plan: "hand-over", target, destination, reason };
+    if (target.to === "own-queue" && setAsideFor.includes(target.queue))
+      return { parent, target, delivery: toSetAside({ ...parent, plan: direct }) };
     // A fan-out stored by an earlier attempt may name a link that is now being removed. That part
     // is parked in the link's undelivered queue. There is no alternative plan, so `direct` serves
     // as both the stored and the fresh one.
@@ -63,13 +68,17 @@ function splitFanOut(
 
 /**
  * Parks each part that a link did not accept in that link's undelivered queue, as SNS would. If the
- * first send did arrive, the peer drops the later duplicate.
+ * first send did arrive, the peer drops the later duplicate. A part that a subscriber's queue
+ * rejected is set aside, if that subscriber has a set-aside queue.
  */
 async function parkFailedParts(
   parts: readonly FanOutPart[],
   send: SendBatch,
+  setAside: SetAsideRedirect,
 ): Promise<readonly FanOutPart[]> {
-  const parked = await mapSelected(parts, toParkedDelivery, async (deliveries) => {
+  const redirect = (part: FanOutPart) =>
+    toParkedDelivery(part) ?? setAside(part.delivery, part.sendResult);
+  const parked = await mapSelected(parts, redirect, async (deliveries) => {
     const sent = pairWithResults(deliveries, await send(deliveries));
     return sent.map(([delivery, sendResult]) => ({ delivery, sendResult }));
   });
@@ -97,8 +106,11 @@ function combineParts(plan: Plan, parts: readonly FanOutPart[]): DeliverySendRes
 /** True if the subscriber's queue was deleted. The subscriber has left, so nothing is lost. */
 export function isSubscriberGone({
   target,
+  delivery,
   sendResult,
-}: Pick<FanOutPart, "target" | "sendResult">): boolean {
+}: Omit<FanOutPart, "parent">): boolean {
+  // It is the set-aside queue that is missing, and control creates it again.
+  if (delivery.plan.setAside) return false;
   return (
     target.to === "own-queue" && sendResult.status === "refused" && sendResult.cause === "missing"
   );

@@ -50,6 +50,8 @@ export function getFifoOrdering(
           }
         : {};
     }
+    case "set-aside":
+      return getFifoOrdering(target.target, message, key, hash);
     case "dead-letters":
       return {};
     default:

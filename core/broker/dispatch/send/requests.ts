@@ -5,7 +5,7 @@ import type { Message, WireMessage } from "../../../message/message.ts";
 import { hideUnsafeAttributes, toPublication } from "../../../message/publication.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendRequest } from "../../../ports/send.ts";
-import type { Plan, Target } from "../../../routing/plan.ts";
+import type { LocalTarget, Plan, SetAsideQueue, Target } from "../../../routing/plan.ts";
 import { getLinkLane } from "../../../routing/plan.ts";
 import { topicEncoding } from "../../header-encoding.ts";
 import type { BrokerIdentity } from "../../identity.ts";
@@ -41,7 +41,12 @@ export function toSendRequest(
   return { target, wire: encodeForTarget(target, deadLetter, broker), group };
 }
 
-function encodeForTarget(target: Target, wire: WireMessage, broker: BrokerRecord): WireMessage {
+/** Converts a message for SNS if the target is a topic. */
+export function encodeForTarget(
+  target: Target,
+  wire: WireMessage,
+  broker: BrokerRecord,
+): WireMessage {
   if (target.to !== "topic") return wire;
   // These topics may have filter policies. SNS withholds a message from filtered subscriptions if a
   // String attribute contains a quote, backslash or control character.
@@ -71,7 +76,16 @@ export function toOutgoingMessage(
 }
 
 /** Returns where a plan sends its message. Meaningful only if the plan `requiresSend`. */
-export function getPlanTarget(plan: Plan, { destination }: Pick<Message, "destination">): Target {
+export function getPlanTarget(plan: Plan, message: Pick<Message, "destination">): Target {
+  const target = getIntendedTarget(plan, message);
+  return plan.setAside ? { to: "set-aside", target: target as LocalTarget } : target;
+}
+
+/** Like `getPlanTarget`, but returns the final target of a message that is set aside. */
+export function getIntendedTarget(
+  plan: Plan,
+  { destination }: Pick<Message, "destination">,
+): Exclude<Target, SetAsideQueue> {
   switch (plan.plan) {
     case "hand-over":
       return plan.target;

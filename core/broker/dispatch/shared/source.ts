@@ -14,7 +14,7 @@ import {
 } from "../../../message/decode/decode.ts";
 import type { Hash, TransportRecord } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
-import type { BacklogQueue } from "../../../routing/plan.ts";
+import type { BacklogQueue, SetAsideQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import { listBridgeOwners } from "../../bridge-owners.ts";
 import type { BrokerIdentity } from "../../identity.ts";
@@ -30,7 +30,7 @@ export type Source =
   /** Messages that SQS took from a declared consumer because they used up their deliveries. */
   | { readonly kind: "exhausted"; readonly redrive: SqsRedrive }
   /** Messages waiting in a consumer queue, read by a drain (a scan that routes them again). */
-  | { readonly kind: "backlog"; readonly queue: BacklogQueue };
+  | { readonly kind: "backlog"; readonly queue: BacklogQueue | SetAsideQueue };
 
 /** The sources that a Lambda event source polls. */
 export type IntakeSource = Exclude<Source, { readonly kind: "backlog" }>;

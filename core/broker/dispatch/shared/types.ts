@@ -6,6 +6,7 @@ import type { ConsumerReport } from "../../../message/dead-letter.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendResult } from "../../../ports/send.ts";
+import type { Counters } from "../../../ports/state.ts";
 import type { Plan, Subscriber } from "../../../routing/plan.ts";
 
 /** A decoded message for one destination. A send to a composite produces one per part. */
@@ -47,7 +48,7 @@ export type MessageDeliveryResult = DeliveryResult<Plan, MessageDelivery> & {
 export interface FanOutPart {
   /** The delivery with the whole fan-out plan. */
   readonly parent: MessageDelivery;
-  /** The delivery to this subscriber, or to its undelivered queue if the message was parked. */
+  /** The delivery to this subscriber, or to its undelivered or set-aside queue. */
   readonly delivery: MessageDelivery;
   readonly target: Subscriber;
   readonly sendResult: SendResult;
@@ -68,6 +69,8 @@ export interface DeliveryOptions {
    * sent.
    */
   readonly beforeSettle?: (deliveries: readonly MessageDelivery[]) => Promise<void>;
+  /** Set if messages that a local target rejects may be set aside. FIFO ones are counted here. */
+  readonly setAsideCounters?: Counters;
   readonly broker: BrokerRecord;
   /** The records that arrived in a pack. */
   readonly unpackedRefs?: ReadonlySet<string>;

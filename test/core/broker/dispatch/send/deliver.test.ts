@@ -18,9 +18,12 @@ import {
 
 const orders = toDestination("queue://orders");
 const prices = toDestination("topic://prices");
-const overLink: Target = { to: "link", link: linkId(brokerId("a"), "to-b") };
+const overLink: Exclude<Target, { to: "set-aside" }> = {
+  to: "link",
+  link: linkId(brokerId("a"), "to-b"),
+};
 
-function plan(target: Target, destination = orders): Plan {
+function plan(target: Exclude<Target, { to: "set-aside" }>, destination = orders): Plan {
   return { plan: "hand-over", target, destination, reason: "network-demand" };
 }
 

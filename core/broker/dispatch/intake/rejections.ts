@@ -1,0 +1,71 @@
+import { getBackOffSeconds } from "../../../delivery/back-off.ts";
+import type { DeliverySendResult } from "../../../delivery/progress.ts";
+import type { TransportRecord } from "../../../message/message.ts";
+import type { EventSender } from "../../../ports/control.ts";
+import type { StateStore } from "../../../ports/state.ts";
+import type { LocalTarget, Plan } from "../../../routing/plan.ts";
+import { reportFault } from "../../health/faults.ts";
+import type { BrokerIdentity } from "../../identity.ts";
+import { describeTarget, getTargetKey } from "../../set-aside/targets.ts";
+import { isSubscriberGone } from "../send/fan-out.ts";
+import { findLocalTarget, isWorthSettingAside } from "../send/set-aside.ts";
+import type { MessageDeliveryResult } from "../shared/types.ts";
+
+interface RejectionPorts {
+  readonly identity: Pick<BrokerIdentity, "self">;
+  readonly stateStore: StateStore;
+  readonly events: EventSender;
+}
+
+interface FailedSend {
+  readonly ref: string;
+  readonly target: LocalTarget;
+  readonly sendResult: DeliverySendResult<Plan>;
+}
+
+/**
+ * The sixth receive comes after 62 seconds. That outlasts a policy change and the creation of a
+ * queue, which AWS completes within a minute.
+ */
+const lastingReceiveCount = 6;
+const lastingMs = 62_000;
+
+/**
+ * Reports the local targets that have failed for a minute, for messages that are still at their
+ * source. If a target definitely rejects them, this asks control for a set-aside queue.
+ */
+export async function reportFailingTargets(
+  { identity, stateStore, events }: RejectionPorts,
+  records: readonly TransportRecord[],
+  results: readonly MessageDeliveryResult[],
+  now: number,
+): Promise<void> {
+  const reported = new Set<string>();
+  for (const { ref, target, sendResult } of results.flatMap(listFailedSends)) {
+    const key = getTargetKey(target);
+    const receiveCount = records.find((record) => record.ref === ref)?.receiveCount ?? 1;
+    if (receiveCount < lastingReceiveCount || !("why" in sendResult) || reported.has(key)) continue;
+    reported.add(key);
+    const { why } = sendResult;
+    const fault = {
+      id: `send|${key}`,
+      what: `cannot send to ${describeTarget(target)}, and keeps retrying`,
+      resource: key,
+      error: why,
+      since: now - lastingMs,
+      retryInMs: getBackOffSeconds(receiveCount) * 1_000,
+    };
+    await reportFault(stateStore, fault, now);
+    if (isWorthSettingAside(target, sendResult))
+      await events.send([{ to: identity.self, event: { event: "rejected", target, why } }]);
+  }
+}
+
+function listFailedSends(result: MessageDeliveryResult): readonly FailedSend[] {
+  if (result.outcome !== "retry") return [];
+  const sends = result.parts?.filter((part) => !isSubscriberGone(part)) ?? [result];
+  return sends.flatMap(({ delivery, sendResult }) => {
+    const target = findLocalTarget(delivery);
+    return target ? [{ ref: delivery.ref, target, sendResult }] : [];
+  });
+}
