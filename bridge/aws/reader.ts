@@ -28,6 +28,8 @@ export interface ReaderOptions {
   /** Its request timeout must exceed a long poll. */
   readonly receiveSqs: SQSClient;
   readonly queues: readonly { readonly url: string; readonly decoding: ConsumedContext }[];
+  /** From the redrive policy, if there is one. */
+  readonly maxReceiveCount?: number | undefined;
   matches(message: Message): boolean;
   /** Runs once, after the unacknowledged messages have returned to their queues. */
   onClosed(): Promise<void>;
@@ -158,7 +160,11 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
       });
       this.#unacknowledged.add(inFlight);
       const delivery = this.#decode(inFlight.record, queue.decoding);
-      this.#buffer.push({ ...delivery, url: queue.calls.url, inFlight });
+      const { maxReceiveCount: max } = this.#options;
+      const limit = max !== undefined && {
+        deliveryLimit: { count: inFlight.record.receiveCount, max, discards: false },
+      };
+      this.#buffer.push({ ...delivery, ...limit, url: queue.calls.url, inFlight });
     }
   }
 

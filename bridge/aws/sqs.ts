@@ -4,6 +4,7 @@ import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { createSqsClients } from "../../aws/shared/clients.ts";
 import { sendToQueue } from "../../aws/shared/send.ts";
 import type { AwsSetup } from "../../aws/shared/setup.ts";
+import { parseReceiveLimit } from "../../aws/sqs/receive-limit.ts";
 import { resolveAwsSetup } from "../../client/shared/aws-config.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
@@ -66,7 +67,7 @@ export async function readQueue(
   const matches = compileOrThrow(context.selector);
   const { url, region } = parseQueueArn(queueArn);
   const sqs = createSqsClients(setup)(region);
-  await checkQueue(sqs, url);
+  const { maxReceiveCount } = await checkQueue(sqs, url);
   const receiveSqs = createSqsClients(setup, longPollLimits)(region);
   const destination = toArnDestination(sourceArn);
   const decoding: ConsumedContext = {
@@ -84,6 +85,7 @@ export async function readQueue(
     receiveSqs,
     queues: [{ url, decoding }],
     matches,
+    maxReceiveCount,
     async onClosed() {
       sqs.destroy();
       receiveSqs.destroy();
@@ -102,9 +104,18 @@ export function toArnDestination(arn: string): Destination {
   return { kind: service === "sns" ? "topic" : "queue", name };
 }
 
-async function checkQueue(sqs: SQSClient, url: string): Promise<void> {
+async function checkQueue(
+  sqs: SQSClient,
+  url: string,
+): Promise<{ readonly maxReceiveCount: number | undefined }> {
   try {
-    await sqs.send(new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: ["QueueArn"] }));
+    const { Attributes } = await sqs.send(
+      new GetQueueAttributesCommand({
+        QueueUrl: url,
+        AttributeNames: ["QueueArn", "RedrivePolicy"],
+      }),
+    );
+    return { maxReceiveCount: parseReceiveLimit(Attributes?.RedrivePolicy) };
   } catch (error) {
     sqs.destroy();
     throw error;

@@ -17,11 +17,13 @@ import {
   spanMqTarget,
   sqsSource,
   sqsTarget,
+  type TargetResult,
 } from "../../bridge/index.ts";
 import { createDirectory, startCli } from "../cli/run-cli.ts";
 import { twoRegions, useNetwork } from "../client/test-network.ts";
 import { longWait } from "../support/eventually.ts";
-import { listNumbers } from "../support/memory-broker.ts";
+import { listNumbers, MemoryBroker } from "../support/memory-broker.ts";
+import { aContext, receiveExactly } from "./amqp/builders.ts";
 import { aBridge } from "./bridge-fixture.ts";
 
 const { clients, connectTo, env } = useNetwork(twoRegions({ queues: ["ordered.fifo"] }), []);
@@ -150,6 +152,25 @@ describe.concurrent("bridges", () => {
       "failed",
       expect.stringContaining("set `unmatched`"),
     ]);
+  });
+
+  test("use one receive of a queue with a redrive policy while the target fails", async () => {
+    const dead = await createQueue();
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount: 2 });
+    const { source, send } = await createQueue("", { RedrivePolicy });
+    const to = new MemoryBroker("to");
+    const beforeStore = vi.fn((): TargetResult | undefined => ({ status: "failed", detail: "no" }));
+    await send("a");
+    const { bridge } = await startBridge({
+      source,
+      target: to.target("queue://out", { beforeStore }),
+    });
+    await vi.waitFor(() => expect(beforeStore.mock.calls.length).toBeGreaterThan(3), longWait);
+    await bridge.stop();
+    const connection = await source.connect(aContext());
+    const [delivery] = await receiveExactly(connection, 1);
+    await connection.close();
+    expect(delivery?.deliveryLimit).toEqual({ count: 2, max: 2, discards: false });
   });
 
   test("run from a file until SIGTERM", async () => {
