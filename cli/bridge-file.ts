@@ -72,6 +72,9 @@ const keysBySpelling = new Map([
   ["qualityofservice", "qualityOfServiceMode"],
 ]);
 
+/** A stop can take twice this time, and Docker kills a process ten seconds after SIGTERM. */
+const stopTimeoutMs = 4_000;
+
 const formatAdvice = "write an object with `name`, `source`, `target` and `qualityOfServiceMode`";
 
 /** Creates the file's bridges without connecting. Errors name the file and the key. */
@@ -141,7 +144,7 @@ async function loadOptions(
   listener: Listener,
 ): Promise<JmsBridgeOptions> {
   const { source, target, deadLetters, unmatched, store, ...rest } = normalizeKeys(input);
-  const settings = parseOptions(bridgeSettingsSchema, rest, endKeys);
+  const settings = parseOptions(bridgeSettingsSchema, { stopTimeoutMs, ...rest }, endKeys);
   return {
     ...settings,
     source: await withLocation("source", () => loadEnd(source, "source", folder)),

@@ -24,6 +24,7 @@ describe("a bridge file", () => {
       maxBatchTime: -1,
       maxRetries: -1,
       failureRetryInterval: 5_000,
+      stopTimeoutMs: 4_000,
     });
   });
 
