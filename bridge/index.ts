@@ -37,4 +37,6 @@ export {
 export { type ContractCheck, type ContractOptions, providerContract } from "./contract.ts";
 export type { ContractSubject } from "./contract-harness.ts";
 export { createJmsBridge, type JmsBridgeOptions, type StandaloneBridge } from "./create.ts";
+export { serveBridgeHealth } from "./monitoring/bridges.ts";
+export type { HealthServer, HealthServerOptions } from "./monitoring/server.ts";
 export { createMessageFilter } from "./selector.ts";

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import type { Command } from "commander";
-import type { BridgeEvent, StandaloneBridge } from "../../bridge/index.ts";
+import type { BridgeEvent, HealthServer, StandaloneBridge } from "../../bridge/index.ts";
+import { createIntegerParser } from "../arguments.ts";
 import type { LoadedBridge } from "../bridge-file.ts";
 import { CliError } from "../errors.ts";
 import { escapeLine, print, toJson } from "../output.ts";
@@ -9,18 +10,21 @@ import { waitForShutdownSignal } from "../shutdown.ts";
 interface RunOptions {
   readonly check?: boolean;
   readonly json?: boolean;
+  readonly healthPort?: number;
+  readonly healthHost?: string;
 }
 
 /** Prints one line about a bridge: the fields as JSON, or else the text. */
 type Log = (bridgeName: string, fields: object, text: string) => void;
 
 const statusIntervalMs = 60_000;
-const exitGraceMs = 2_000;
+const exitGraceMs = 500;
 
 const help = `
 Examples:
   spanmq bridge run bridge.jsonc
   spanmq bridge run bridge.jsonc --check
+  spanmq bridge run bridge.jsonc --health-port 9464
 
 A bridge file:
   {
@@ -40,11 +44,20 @@ export function addBridgeRunCommand(group: Command): void {
     .argument("<file>", "a JSON file, which may have comments")
     .option("--check", "validate the file and exit without connecting")
     .option("--json", "print one JSON object per line")
+    .option(
+      "--health-port <port>",
+      "serve /health and Prometheus /metrics on this port",
+      createIntegerParser(0, 65_535),
+    )
+    .option("--health-host <address>", "address for --health-port (default: 127.0.0.1)")
     .addHelpText("after", help)
     .action(runBridgeFile);
 }
 
-async function runBridgeFile(file: string, { check, json }: RunOptions): Promise<void> {
+async function runBridgeFile(file: string, options: RunOptions): Promise<void> {
+  const { check, json } = options;
+  if (options.healthHost !== undefined && options.healthPort === undefined)
+    throw new CliError("--health-host needs a port: add --health-port");
   const { loadBridgeFile } = await import("../bridge-file.ts");
   const { describeEvent } = await import("../../bridge/events.ts");
 
@@ -61,7 +74,26 @@ async function runBridgeFile(file: string, { check, json }: RunOptions): Promise
   const bridges = loaded.map(({ bridge }) => bridge);
   if (check) return;
   limitHeapGrowth();
-  await runUntilStopped(bridges, log);
+  const server = await serveHealth(bridges, options, log);
+  try {
+    await runUntilStopped(bridges, log);
+  } finally {
+    await server?.close();
+  }
+}
+
+async function serveHealth(
+  bridges: readonly StandaloneBridge[],
+  { healthPort: port, healthHost: host }: RunOptions,
+  log: Log,
+): Promise<HealthServer | undefined> {
+  if (port === undefined) return undefined;
+  const { serveBridgeHealth } = await import("../../bridge/monitoring/bridges.ts");
+  const server = await serveBridgeHealth(bridges, { port, host });
+  const { url } = server;
+  for (const { settings } of bridges)
+    log(settings.name, { event: "listening", url }, `serving ${url}/health and ${url}/metrics`);
+  return server;
 }
 
 /**
@@ -99,10 +131,15 @@ function logSettings({ bridge: { settings }, source, target }: LoadedBridge, log
 }
 
 function logStatus(bridges: readonly StandaloneBridge[], log: Log): void {
-  for (const { settings, state, counters } of bridges) {
+  for (const { settings, state, counters, health } of bridges) {
     const counts = Object.entries(counters)
       .filter(([name, count]) => count > 0 || name === "messageCount")
       .map(([name, count]) => `${name} ${count}`);
-    log(settings.name, { event: "status", state, counters }, [state, ...counts].join(", "));
+    const { inFlightCount, lastProgressAt, problem } = health;
+    const lastProgress =
+      lastProgressAt === undefined ? "none" : new Date(lastProgressAt).toISOString();
+    const parts = [state, ...counts, `in flight ${inFlightCount}`, `last progress ${lastProgress}`];
+    if (problem !== undefined && state !== "stopped") parts.push(`problem: ${problem}`);
+    log(settings.name, { event: "status", state, counters, health }, parts.join(", "));
   }
 }
