@@ -10,7 +10,13 @@ import {
   type Failure,
 } from "./errors.ts";
 import type { AmqpLogin, BrokerAddress } from "./options.ts";
-import { disableIdleTimeout, flushFrames, stopHeartbeats } from "./rhea-internals.ts";
+import {
+  disableIdleTimeout,
+  flushFrames,
+  preferSaslExternal,
+  stopHeartbeats,
+} from "./rhea-internals.ts";
+import { wrapSerialNumbers } from "./rhea-serial-numbers.ts";
 
 const heartbeatIntervalMs = 20_000;
 const maxSilenceMs = 30_000;
@@ -64,6 +70,7 @@ export class AmqpConnection {
           this.#socket.once(broker.usesTls ? "secureConnect" : "connect", onConnect),
       }),
     });
+    if (tls.cert && !login) preferSaslExternal(this.#connection);
     this.#watchProtocol();
     this.#socketClosed = this.#watchSocket();
   }
@@ -91,6 +98,7 @@ export class AmqpConnection {
 
   openSession(): Session {
     const session = this.#connection.create_session(sessionCapacity);
+    wrapSerialNumbers(session);
     session.begin();
     return session;
   }
@@ -217,7 +225,10 @@ export class AmqpConnection {
   }
 
   #report(failure: Failure = { message: "The broker closed the connection" }): void {
-    const reason = this.#wasOpen ? describeFailure(failure) : explainConnectFailure(failure);
+    const usesCertificate = !!this.#settings.tls.cert && !this.#settings.login;
+    const reason = this.#wasOpen
+      ? describeFailure(failure)
+      : explainConnectFailure(failure, usesCertificate);
     this.fail(reason, failure.condition);
   }
 }

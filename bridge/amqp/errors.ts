@@ -22,9 +22,12 @@ export function describeFailure({ condition, description, message, code }: Failu
 }
 
 /** Describes a failure before the connection was open, and says what to check. */
-export function explainConnectFailure(failure: Failure): string {
+export function explainConnectFailure(failure: Failure, usesCertificate: boolean): string {
   const detail = describeFailure(failure);
   if (failure.condition === "amqp:unauthorized-access") {
+    if (usesCertificate) {
+      return `The broker refused the client certificate as a login. Map it to a user, or set "credentials". ${detail}`;
+    }
     return `The broker refused the user name or password. Check "credentials". ${detail}`;
   }
   if (/CERT|SIGNATURE/.test(failure.code ?? "")) {

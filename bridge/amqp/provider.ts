@@ -1,4 +1,8 @@
-import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
 import {
   BridgeConfigurationError,
   type ConnectContext,
@@ -6,6 +10,8 @@ import {
   type TargetProvider,
 } from "../../core/jms-bridge/runner/provider.ts";
 import { parseOptions } from "../parse-options.ts";
+import { checkTransformer } from "./classic-transformer.ts";
+import { coversSeveral } from "./codec/origin.ts";
 import { AmqpConnection } from "./connection.ts";
 import { loadLogin, loadTlsOptions } from "./credentials.ts";
 import { DeadLetterQueue } from "./dead-letters.ts";
@@ -13,6 +19,11 @@ import { type AmqpOptions, amqpOptionsSchema, parseBrokerUrl } from "./options.t
 import { Quarantine } from "./quarantine.ts";
 import { openSource } from "./source.ts";
 import { openTarget } from "./target.ts";
+
+const maxRememberedWarnings = 100;
+const wildcardQueueWarning =
+  "Artemis gives a wildcard queue only copies of the messages that are sent while it exists. " +
+  "The originals stay in their own queues. To move them, use one bridge for each queue.";
 
 /**
  * Reads a queue or topic of an AMQP 1.0 broker, such as ActiveMQ Classic or Artemis.
@@ -23,6 +34,7 @@ import { openTarget } from "./target.ts";
  */
 export function amqpSource(options: AmqpOptions): SourceProvider {
   const endpoint = parseEndpoint(options);
+  const warnings = new Set<string>();
   return {
     address: endpoint.address,
     kind: endpoint.kind,
@@ -30,14 +42,17 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
       // A broker identifies a durable subscription by the container id and the link name.
       const isDurable = endpoint.destination.kind === "topic" && !!context.subscriptionName;
       const containerId = isDurable ? (context.clientId ?? context.bridgeName) : undefined;
-      return connect(endpoint, context, containerId, (connection) =>
-        openSource(
-          connection,
-          endpoint.destination,
-          context,
-          createDeadLetterQueue(endpoint, context, connection),
-        ),
-      );
+      function warnOnce(detail: string): void {
+        if (!warnings.has(detail)) context.reportWarning?.(detail);
+        // A broker's reason can differ for each message.
+        if (warnings.size >= maxRememberedWarnings) warnings.clear();
+        warnings.add(detail);
+      }
+      return connect(endpoint, context, containerId, (connection) => {
+        if (receivesCopies(endpoint, connection)) warnOnce(wildcardQueueWarning);
+        const deadLetters = createDeadLetterQueue(endpoint, context, connection, warnOnce);
+        return openSource(connection, endpoint.destination, context, deadLetters);
+      });
     },
   };
 }
@@ -50,13 +65,21 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
 export function amqpTarget(options: AmqpOptions): TargetProvider {
   const endpoint = parseEndpoint(options);
   const quarantine = new Quarantine();
+  const checkedUrls = new Set<string>();
   return {
     address: endpoint.address,
     kind: endpoint.kind,
     connect: (context) =>
-      connect(endpoint, context, undefined, (connection) =>
-        openTarget(connection, endpoint.destination, quarantine, endpoint.maxMessageBytes),
-      ),
+      connect(endpoint, context, undefined, async (connection) => {
+        if (connection.isClassic && context.reportWarning && !checkedUrls.has(connection.url)) {
+          const budgetMs = context.connectTimeoutMs / endpoint.brokers.length;
+          const problem = await checkTransformer(connection, budgetMs);
+          connection.throwIfEnded();
+          checkedUrls.add(connection.url);
+          if (problem) context.reportWarning(problem.detail);
+        }
+        return openTarget(connection, endpoint.destination, quarantine, endpoint.maxMessageBytes);
+      }),
   };
 }
 
@@ -83,18 +106,27 @@ function parseEndpoint(options: AmqpOptions) {
   return { ...data, brokers, destination, kind, address, credentials };
 }
 
+/** A fully qualified name, `address::queue`, is a queue that someone has set up on purpose. */
+function receivesCopies({ destination }: Endpoint, connection: AmqpConnection): boolean {
+  const isPlainQueue = destination.kind === "queue" && !destination.name.includes("::");
+  return connection.isArtemis && isPlainQueue && coversSeveral(destination, connection);
+}
+
 function createDeadLetterQueue(
   endpoint: Endpoint,
   context: ConnectContext,
   source: AmqpConnection,
+  warn: (detail: string) => void,
 ): DeadLetterQueue {
   const brokers = endpoint.brokers.filter(({ url }) => url === source.url);
-  return new DeadLetterQueue(endpoint.destination, source, (queue, reportFailure) => {
+  function connectToQueue(queue: Destination, reportFailure: () => void) {
     const ownContext = { ...context, reportFailure, onAbandoned: () => {} };
-    return connect({ ...endpoint, brokers }, ownContext, undefined, (connection) =>
-      openTarget(connection, queue, new Quarantine()),
-    );
-  });
+    return connect({ ...endpoint, brokers }, ownContext, undefined, async (connection) => ({
+      target: await openTarget(connection, queue, new Quarantine()),
+      checkTransformer: () => checkTransformer(connection, context.connectTimeoutMs),
+    }));
+  }
+  return new DeadLetterQueue(endpoint.destination, source, connectToQueue, warn);
 }
 
 /** Tries the brokers in order. Each gets an equal share of the time that is left. */

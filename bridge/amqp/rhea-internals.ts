@@ -1,10 +1,18 @@
 import rhea, { type Connection, type Sender, type Session, type Typed } from "rhea";
 import type { Reader, TypeDesc, Writer } from "rhea/typings/types.js";
 
-// Every use of rhea beyond its declared interface. package.json pins rhea's exact version.
+// This file and rhea-serial-numbers.ts hold every use of rhea beyond its declared interface.
+// package.json pins rhea's exact version.
 
 interface Frame {
-  readonly performative: { message_format?: number; name?: string; target?: unknown };
+  readonly performative: {
+    message_format?: number;
+    name?: string;
+    target?: unknown;
+    aborted?: boolean;
+    more?: boolean;
+  };
+  payload?: Buffer;
 }
 type FrameHandlers = Record<"on_transfer" | "on_attach", (frame: Frame) => void>;
 
@@ -53,6 +61,37 @@ export function receiveUndecoded(session: Session): void {
   interceptFrames(session, "on_transfer", ({ performative }) => {
     performative.message_format = 1;
   });
+}
+
+/**
+ * Returns a function that tells, during a `message` event, whether the broker aborted the delivery.
+ * rhea ignores that flag. An aborted delivery uses credit, has no content and needs no settlement.
+ */
+export function watchAbortedTransfers(session: Session): () => boolean {
+  let isAborted = false;
+  interceptFrames(session, "on_transfer", (frame) => {
+    isAborted = frame.performative.aborted === true;
+    if (isAborted) frame.performative.more = false;
+    // rhea cannot join the frames of a delivery whose first frame is empty.
+    frame.payload ??= Buffer.alloc(0);
+  });
+  return () => isAborted;
+}
+
+/** Uses SASL EXTERNAL if the broker offers it. rhea would take the broker's first mechanism. */
+export function preferSaslExternal(connection: Connection): void {
+  type Offer = { performative: { sasl_server_mechanisms?: string | string[] } };
+  const sasl: { mechanisms: unknown; on_sasl_mechanisms(frame: Offer): void } =
+    connection.sasl_transport;
+  const choose = sasl.on_sasl_mechanisms.bind(sasl);
+  sasl.on_sasl_mechanisms = (frame) => {
+    if ([frame.performative.sasl_server_mechanisms].flat().includes("EXTERNAL")) {
+      const mechanisms = rhea.sasl.client_mechanisms();
+      mechanisms.enable_external();
+      sasl.mechanisms = mechanisms;
+    }
+    choose(frame);
+  };
 }
 
 /** Opens a link to the broker's transaction coordinator, a kind of target that rhea lacks. */

@@ -8,6 +8,7 @@ import {
   type SourceDelivery,
 } from "../../core/jms-bridge/runner/provider.ts";
 import { decodeMessage } from "./codec/decode.ts";
+import type { SourceLink } from "./codec/origin.ts";
 import { type AmqpConnection, maxIncomingFrameBytes } from "./connection.ts";
 import type { DeadLetterQueue } from "./dead-letters.ts";
 import { AmqpConnectionError } from "./errors.ts";
@@ -15,6 +16,7 @@ import {
   forgetIncomingDeliveries,
   limitIncomingFrames,
   receiveUndecoded,
+  watchAbortedTransfers,
 } from "./rhea-internals.ts";
 import { TransactedAcknowledger } from "./transactions.ts";
 
@@ -42,7 +44,10 @@ export async function openSource(
       ? new TransactedAcknowledger(connection, session)
       : undefined;
   await transactions?.begin();
-  return new AmqpSource(connection, receiver, context.maxInFlight, transactions, deadLetters);
+  const { subscriptionName, clientId = context.bridgeName } = context;
+  const subscription = subscriptionName ? `${clientId}.${subscriptionName}` : undefined;
+  const link = { destination, subscription };
+  return new AmqpSource(connection, receiver, link, context.maxInFlight, transactions, deadLetters);
 }
 
 async function attachReceiver(
@@ -92,6 +97,7 @@ function isSelectorError(error: unknown): error is AmqpConnectionError {
 class AmqpSource implements SourceConnection<AmqpDelivery> {
   readonly #connection: AmqpConnection;
   readonly #receiver: Receiver;
+  readonly #link: SourceLink;
   readonly #maxPrefetch: number;
   readonly #transactions: TransactedAcknowledger | undefined;
   readonly #prefetched: { readonly bytes: Buffer; readonly transfer: Delivery }[] = [];
@@ -105,21 +111,25 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
   constructor(
     connection: AmqpConnection,
     receiver: Receiver,
+    link: SourceLink,
     maxPrefetch: number,
     transactions: TransactedAcknowledger | undefined,
     deadLetters: DeadLetterQueue,
   ) {
     this.#connection = connection;
     this.#receiver = receiver;
+    this.#link = link;
     this.#maxPrefetch = maxPrefetch;
     this.#transactions = transactions;
     this.#deadLetters = deadLetters;
     // Credit counts messages, so credit that was granted for small ones also admits large ones.
     const maxFrames = maxPrefetchBytes / maxIncomingFrameBytes;
     limitIncomingFrames(receiver.session, maxFrames, () => this.#isFull());
+    const isAborted = watchAbortedTransfers(receiver.session);
     receiver.on("message", (event: { message?: Buffer; delivery: Delivery }) => {
       const bytes = event.message ?? Buffer.alloc(0);
       this.#credit--;
+      if (isAborted()) return this.#grantCredit();
       this.#prefetchedBytes += bytes.length;
       this.#messageBytes = Math.max(bytes.length, this.#messageBytes * 0.99);
       this.#prefetched.push({ bytes, transfer: event.delivery });
@@ -138,7 +148,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     const deliveries: AmqpDelivery[] = [];
     let takenBytes = 0;
     for (const { bytes, transfer } of this.#prefetched) {
-      deliveries.push({ ...decodeMessage(bytes, this.#connection), transfer });
+      deliveries.push({ ...decodeMessage(bytes, this.#connection, this.#link), transfer });
       takenBytes += bytes.length;
       if (deliveries.length >= maxMessages || takenBytes >= maxBytes) break;
     }

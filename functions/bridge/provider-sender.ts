@@ -30,6 +30,7 @@ export class ProviderSender implements BridgeSender {
   readonly #provider: TargetProvider;
   readonly #bridge: JmsBridge;
   readonly #loadContext: () => Promise<ConsumedContext>;
+  readonly #warn: (detail: string) => void;
   #connecting: Promise<TargetConnection> | undefined;
   #sendsEndAt = 0;
 
@@ -38,10 +39,12 @@ export class ProviderSender implements BridgeSender {
     provider: TargetProvider,
     bridge: JmsBridge,
     loadContext: () => Promise<ConsumedContext>,
+    warn: (detail: string) => void = () => {},
   ) {
     this.#provider = provider;
     this.#bridge = bridge;
     this.#loadContext = loadContext;
+    this.#warn = warn;
   }
 
   /** Disconnects afterwards, because a function that Lambda has frozen sends no heartbeats. */
@@ -87,6 +90,7 @@ export class ProviderSender implements BridgeSender {
       // The provider enforces the timeout, and a broken connection shows in the send results.
       onAbandoned: () => {},
       reportFailure: () => {},
+      reportWarning: this.#warn,
     });
     return this.#connecting;
   }

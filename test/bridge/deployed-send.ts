@@ -17,12 +17,21 @@ const bridge: JmsBridge = {
 };
 
 /** Sends one unsigned message, as the construct's function does. It has 1.5 seconds to do so. */
-export async function sendAsDeployed(provider: TargetProvider, remainingMs = 6_500) {
-  const sender = new ProviderSender(provider, bridge, async () => ({
-    self: brokerId("none"),
-    hash: sha256,
-    verify: () => "invalid",
-  }));
+export async function sendAsDeployed(
+  provider: TargetProvider,
+  remainingMs = 6_500,
+  warn?: (detail: string) => void,
+) {
+  const sender = new ProviderSender(
+    provider,
+    bridge,
+    async () => ({
+      self: brokerId("none"),
+      hash: sha256,
+      verify: () => "invalid",
+    }),
+    warn,
+  );
   const message = toSpanMqMessage(aNumberedMessage(1, { id: sentId, priority: 7 }), bridge.target);
   const wires = encodeBridged([{ ...message, bridgeTrail: ["0123456789ab"] }], "place");
   const [result] = await sender.runInvocation(remainingMs, () =>

@@ -69,3 +69,14 @@ test.for([
   expect(result?.status).toBe(status);
   expect(findTargetFailure(result ? [result] : [])?.kind).toBe("full");
 });
+
+test("passes on the provider's warnings", async () => {
+  const target = new MemoryBroker("mq").target("queue://out");
+  const warn = vi.fn();
+  const connect: TargetProvider["connect"] = (context) => {
+    context.reportWarning?.("check the connector");
+    return target.connect(context);
+  };
+  await sendAsDeployed({ ...target, connect }, 60_000, warn);
+  expect(warn.mock.calls).toEqual([["check the connector"]]);
+});

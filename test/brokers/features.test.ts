@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import {
@@ -73,6 +74,69 @@ test("keeps emoji in bodies, headers and properties from Artemis to Artemis", as
   await startBridge(amqpSource(at(artemis, "emoji")), amqpTarget(at(artemis, "emoji.out")));
   await jms.send(artemis, "emoji", emojiSamples);
   expect(await jms.receive(artemis, "emoji.out", emojiSamples.length)).toMatchObject(emojiSamples);
+});
+
+test("moves compressed messages whole, and leaves the one that Artemis cuts", async () => {
+  const { artemis } = brokers;
+  const cut = { kind: "bytes", body: "01".repeat(150_000) } as const;
+  const whole = [
+    { kind: "bytes", body: randomBytes(150_000).toString("hex") },
+    { kind: "text", body: "x".repeat(150_000) },
+  ] as const;
+  await jms.sendCompressed(artemis, "compressed", [cut, ...whole]);
+  const target = amqpTarget(at(artemis, "compressed.out"));
+  const bridge = await startBridge(amqpSource(at(artemis, "compressed")), target);
+  expect(await jms.receive(artemis, "compressed.out", 2)).toMatchObject(whole);
+  await bridge.stop();
+  expect(bridge.events).toContain("stranded");
+  expect(await jms.receive(artemis, "compressed", 1)).toMatchObject([cut]);
+});
+
+test("Artemis keeps dead letters that share a duplicate id, and can retry them", async () => {
+  const { artemis } = brokers;
+  const sources = ["orders", "topic://invoices"];
+  const durable = { clientID: "client", subscriptionName: "invoices" };
+  for (const [index, source] of sources.entries()) {
+    const target = amqpTarget(at(artemis, "retry.out", { maxMessageBytes: 10 }));
+    const bridge = await startBridge(amqpSource(at(artemis, source)), target, index ? durable : {});
+    await jms.send(artemis, source, [{ body: source, properties: { _AMQ_DUPL_ID: "String:17" } }]);
+    await eventually(() => bridge.counters.deadLetterCount).toBe(1);
+    await bridge.stop();
+  }
+  expect(await artemis.depth("DLQ")).toBe(2);
+
+  await artemis.retryMessages("DLQ");
+  for (const [index, source] of sources.entries()) {
+    const target = amqpTarget(at(artemis, "retry.out"));
+    await startBridge(amqpSource(at(artemis, source)), target, index ? durable : {});
+    expect(await jms.receive(artemis, "retry.out", 1)).toMatchObject([{ body: source }]);
+  }
+});
+
+test("delivers each copy that a wildcard source on Classic receives", async () => {
+  const { classic } = brokers;
+  await jms.send(classic, "w.eu,w.us", [{ body: "a" }]);
+  await startBridge(amqpSource(at(classic, "w.>")), amqpTarget(at(classic, "wildcard.out")));
+  const received = await jms.receive(classic, "wildcard.out", 2);
+  expect(received.map(({ properties }) => properties?.SpanMQ_OriginalDestination).sort()).toEqual([
+    "String:queue://w.eu",
+    "String:queue://w.us",
+  ]);
+});
+
+test("warns of Classic's default transformer, and leaves dead letters at the source", async () => {
+  const { classic } = brokers;
+  const url = `amqp://127.0.0.1:${classic.defaultAmqpPort}`;
+  await jms.send(classic, "native", [{ body: "a" }]);
+  const bridge = await startBridge(
+    amqpSource(at(classic, "native", { url })),
+    amqpTarget(at(classic, "native.out", { url, maxMessageBytes: 10 })),
+    { qualityOfServiceMode: "DUPLICATES_OK" },
+  );
+  await eventually(() => bridge.events).toContain("stranded");
+  await bridge.stop();
+  expect(bridge.events.filter((event) => event === "warning")).toHaveLength(2);
+  expect(await jms.receive(classic, "native", 1)).toMatchObject([{ kind: "text", body: "a" }]);
 });
 
 describe.for(["classic", "artemis"] as const)("%s", (kind) => {

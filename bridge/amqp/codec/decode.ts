@@ -7,6 +7,8 @@ import type {
 } from "../../../core/jms-bridge/runner/message.ts";
 import type { SourceDelivery } from "../../../core/jms-bridge/runner/provider.ts";
 import { ExactReader } from "../rhea-internals.ts";
+import { isSpentProperty } from "./broker-properties.ts";
+import { checkInflatedBody } from "./compression.ts";
 import {
   type AmqpExtension,
   artemisDuplicateIdProperty,
@@ -17,14 +19,14 @@ import {
   type SectionName,
   sectionCodes,
 } from "./format.ts";
+import { addOrigin, type SourceLink } from "./origin.ts";
 import { decodeValue, listEntries } from "./values.ts";
 
 const { types } = rhea;
 const defaultPriority = 4;
+/** The position of `to` in the properties section. */
+const toFieldIndex = 2;
 const textContentType = /^(text\/[^;]+|application\/([^;]+\+)?(json|xml))(; *charset="?utf-8"?)?$/i;
-/** Properties that describe a message's stay in the source broker. */
-const brokerProperty =
-  /^(JMSXDeliveryCount|NATIVE_MESSAGE_ID|JMS_AMQP_.*|__AMQ_CID|_AMQ_(ROUTING_TYPE|LARGE_SIZE))$/;
 
 interface Sections {
   readonly byName: Partial<Record<SectionName, Typed>>;
@@ -33,13 +35,16 @@ interface Sections {
 }
 
 /** Decodes an AMQP message as a JMS client would. A malformed one is returned as undecodable. */
-export function decodeMessage(bytes: Buffer, dialect: Dialect): SourceDelivery {
+export function decodeMessage(
+  bytes: Buffer,
+  dialect: Dialect,
+  source?: SourceLink,
+): SourceDelivery {
   try {
-    const message = toMessage(readSections(bytes), dialect);
-    const duplicateId = message.properties[artemisDuplicateIdProperty];
-    return message.id === undefined && duplicateId?.type === "string"
-      ? { message, deduplicationId: duplicateId.value }
-      : { message };
+    const sections = readSections(bytes);
+    const delivery = toDelivery(sections, dialect);
+    const to = readText(sections.byName.properties?.value[toFieldIndex]);
+    return source ? addOrigin(delivery, to, source, dialect) : delivery;
   } catch (error) {
     const message: BridgeMessage = {
       body: { type: "bytes", bytes },
@@ -49,7 +54,8 @@ export function decodeMessage(bytes: Buffer, dialect: Dialect): SourceDelivery {
       priority: defaultPriority,
       deliveryMode: "PERSISTENT",
     };
-    return { message, undecodable: `The AMQP message cannot be decoded. ${error}` };
+    const delivery = { message, undecodable: `The AMQP message cannot be decoded. ${error}` };
+    return source ? addOrigin(delivery, undefined, source, dialect) : delivery;
   }
 }
 
@@ -83,6 +89,19 @@ function findSectionName({ descriptor }: Typed): SectionName {
   throw new Error("It has an unknown section.");
 }
 
+function toDelivery(sections: Sections, dialect: Dialect): SourceDelivery {
+  const message = toMessage(sections, dialect);
+  const properties = new Map(listEntries(sections.byName["application-properties"]));
+  const duplicateId = readText(properties.get(artemisDuplicateIdProperty));
+  const delivery =
+    message.id === undefined && duplicateId !== undefined
+      ? { message, deduplicationId: duplicateId }
+      : { message };
+  const isCompressed = properties.get("_AMQ_LARGE_COMPRESSED")?.value;
+  const size = readNumber(properties.get("_AMQ_LARGE_SIZE"));
+  return isCompressed && size !== undefined ? checkInflatedBody(delivery, size) : delivery;
+}
+
 function toMessage(sections: Sections, dialect: Dialect): BridgeMessage {
   const { byName } = sections;
   const [durable, priority, timeToLive]: Typed[] = byName.header?.value ?? [];
@@ -103,13 +122,15 @@ function toMessage(sections: Sections, dialect: Dialect): BridgeMessage {
     replyToGroupId: readText(replyToGroupId),
     correlationId: typeof (correlationId?.value ?? "") === "string" ? undefined : correlationId,
     original: isConverted ? { body, sections: sections.bodyBytes } : undefined,
+    // Classic's conversion adds only the first. An AMQP JMS client sets both.
+    isFromOpenWire: annotations.has("x-opt-jms-dest") && !annotations.has("x-opt-jms-msg-type"),
   });
 
   const timeToLiveMs = readNumber(timeToLive);
   const sequence = readNumber(groupSequence);
   return {
     body,
-    properties: decodeProperties(byName["application-properties"]),
+    properties: decodeProperties(byName["application-properties"], dialect),
     timestamp: readNumber(creationTime) || Date.now(),
     expiration: readNumber(expiryTime) || (timeToLiveMs ? Date.now() + timeToLiveMs : 0),
     priority: Math.min(readNumber(priority) ?? defaultPriority, 9),
@@ -163,10 +184,13 @@ function decodeMap(map: Typed): BridgeBody | undefined {
   return { type: "map", entries: Object.fromEntries(entries) };
 }
 
-function decodeProperties(section: Typed | undefined): BridgeMessage["properties"] {
+function decodeProperties(
+  section: Typed | undefined,
+  dialect: Dialect,
+): BridgeMessage["properties"] {
   const entries: [string, BridgeValue][] = [];
   for (const [name, item] of listEntries(section)) {
-    if (brokerProperty.test(name)) continue;
+    if (isSpentProperty(name, dialect)) continue;
     const value = decodeValue(item);
     if (!value) {
       throw new Error(`The property ${JSON.stringify(name)} has no JMS type: ${item.type.name}.`);

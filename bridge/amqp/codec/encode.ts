@@ -6,13 +6,15 @@ import type {
   TargetMessage,
 } from "../../../core/jms-bridge/runner/message.ts";
 import { wrapMap, writeValues } from "../rhea-internals.ts";
+import { selectTargetProperties } from "./broker-properties.ts";
 import {
   type AmqpExtension,
-  artemisDuplicateIdProperty,
   type Dialect,
   javaObjectContentType,
   jmsBodyCodes,
   jmsDestinationKinds,
+  type MessageOrigin,
+  originalDestinationProperty,
   type SectionName,
   sectionCodes,
 } from "./format.ts";
@@ -31,7 +33,15 @@ export function encodeMessage(
   const originalBody = extension.original?.body === message.body && extension.original.sections;
   const replyTo = message.replyTo ? toDestination(message.replyTo) : undefined;
 
-  const annotations: Record<string, Typed> = { "x-opt-jms-dest": encodeKind(destination) };
+  const origin = message.isDeadLetter ? extension.origin : undefined;
+  const properties = selectTargetProperties(message, dialect);
+  if (origin)
+    properties.set(originalDestinationProperty, { type: "string", value: origin.destination });
+
+  const annotations: Record<string, Typed> = {
+    "x-opt-jms-dest": encodeKind(destination),
+    ...encodeRetryAnnotations(origin, dialect),
+  };
   if (replyTo) annotations["x-opt-jms-reply-to"] = encodeKind(replyTo);
   if (!originalBody) {
     annotations["x-opt-jms-msg-type"] = types.wrap_byte(jmsBodyCodes[message.body.type]);
@@ -44,7 +54,7 @@ export function encodeMessage(
     encodeHeader(message),
     toSection("message-annotations", types.wrap_symbolic_map(annotations)),
     encodeFields(message, extension, addresses),
-    encodeProperties(message, dialect),
+    toSection("application-properties", encodeMap(properties)),
   ];
   return originalBody
     ? Buffer.concat([writeValues(sections), originalBody])
@@ -87,12 +97,19 @@ function encodeFields(
   ]);
 }
 
-function encodeProperties(message: TargetMessage, { isArtemis }: Dialect): Typed {
-  const properties = { ...message.properties };
-  if (isArtemis && message.deduplicationId !== undefined) {
-    properties[artemisDuplicateIdProperty] = { type: "string", value: message.deduplicationId };
-  }
-  return toSection("application-properties", encodeMap(properties));
+/** Artemis's `retryMessages` returns a dead letter to the queue that these annotations name. */
+function encodeRetryAnnotations(
+  origin: MessageOrigin | undefined,
+  { url }: Dialect,
+): Record<string, Typed> {
+  // Another broker could have an unrelated queue of that name.
+  if (!origin?.artemis || origin.url !== url) return {};
+  const { address, queue, isAnycast } = origin.artemis;
+  return {
+    "x-opt-ORIG-ADDRESS": types.wrap_string(address),
+    "x-opt-ORIG-QUEUE": types.wrap_string(queue),
+    "x-opt-ORIG-ROUTING-TYPE": types.wrap_byte(isAnycast ? 1 : 0),
+  };
 }
 
 function encodeBody(body: BridgeBody): Typed {
@@ -103,7 +120,7 @@ function encodeBody(body: BridgeBody): Typed {
     case "object":
       return toSection("data", types.wrap_binary(body.bytes));
     case "map":
-      return toSection("amqp-value", encodeMap(body.entries));
+      return toSection("amqp-value", encodeMap(Object.entries(body.entries)));
     case "stream":
       return toSection("amqp-sequence", body.values.map(encodeValue));
     case "empty":
@@ -113,9 +130,9 @@ function encodeBody(body: BridgeBody): Typed {
   }
 }
 
-function encodeMap(entries: Readonly<Record<string, BridgeValue>>): Typed {
+function encodeMap(entries: Iterable<[string, BridgeValue]>): Typed {
   const items: Typed[] = [];
-  for (const [name, value] of Object.entries(entries)) {
+  for (const [name, value] of entries) {
     items.push(types.wrap_string(name), encodeValue(value));
   }
   return wrapMap(items);

@@ -22,10 +22,14 @@ export const jmsDestinationKinds = ["queue", "topic", "temp-queue", "temp-topic"
 
 export const javaObjectContentType = "application/x-java-serialized-object";
 export const artemisDuplicateIdProperty = "_AMQ_DUPL_ID";
+/** Names the source of a dead letter, and of a message from a wildcard or composite source. */
+export const originalDestinationProperty = "SpanMQ_OriginalDestination";
 
 /** How one broker differs from another. */
 export interface Dialect {
+  readonly url?: string;
   readonly isArtemis: boolean;
+  readonly isClassic?: boolean;
   toAddress(destination: Destination): string;
 }
 
@@ -38,4 +42,18 @@ export interface AmqpExtension {
   readonly correlationId?: Typed;
   /** The original sections of `body`, if encoding it again would give different ones. */
   readonly original?: { readonly body: object; readonly sections: Uint8Array };
+  readonly origin?: MessageOrigin;
+  /** True if the annotations show that Classic converted the message from another protocol. */
+  readonly isFromOpenWire?: boolean;
+}
+
+/** Where a source received a message. */
+export interface MessageOrigin {
+  readonly url: string | undefined;
+  /** Such as `queue://orders`. */
+  readonly destination: string;
+  /** The queue to which Artemis's `retryMessages` returns a dead letter. */
+  readonly artemis:
+    | { readonly address: string; readonly queue: string; readonly isAnycast: boolean }
+    | undefined;
 }

@@ -24,7 +24,9 @@ export async function startFakeBroker(
       username === fakeLogin.username && password === fakeLogin.password,
   );
   events.on("sender_open", ({ sender }) => sender.set_source({ address: sender.source.address }));
-  events.on("receiver_open", ({ receiver }) => receiver.set_target(receiver.target));
+  events.on("receiver_open", ({ receiver }) =>
+    receiver.set_target({ address: receiver.target?.address }),
+  );
   for (const event of ["disconnected", "connection_error", "error"]) events.on(event, () => {});
 
   const server = events.listen({ host: "127.0.0.1", port: 0, ...options });

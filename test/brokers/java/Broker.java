@@ -27,7 +27,8 @@ import org.apache.activemq.security.SimpleAuthenticationPlugin;
 
 /**
  * Runs one persistent broker on loopback until standard input closes. Each input line asks for
- * the number of messages in a queue, unacknowledged ones included.
+ * the number of messages in a queue, unacknowledged ones included. With "retry", Artemis first
+ * returns the queue's dead letters to their original queues.
  *
  * <p>The queues "full.block" and "full.fail" hold about 100 KB. On Artemis they have the BLOCK and
  * FAIL policies. On Classic both block a send for two seconds, and then fail it.
@@ -40,10 +41,10 @@ public class Broker {
 
   record Settings(
       String kind, String folder, String keyStore, int jmsPort, int amqpPort, int tlsPort,
-      List<String> queues) {}
+      int defaultAmqpPort, List<String> queues) {}
 
   interface Depths {
-    long read(String queue) throws Exception;
+    long read(String queue, boolean retry) throws Exception;
   }
 
   public static void main(String[] args) throws Exception {
@@ -55,7 +56,7 @@ public class Broker {
       var input = new BufferedReader(new InputStreamReader(System.in));
       for (String line; (line = input.readLine()) != null; ) {
         var request = JSON.readTree(line);
-        var depth = depths.read(request.get("queue").asText());
+        var depth = depths.read(request.get("queue").asText(), request.has("retry"));
         var answer = Map.of("id", request.get("id"), "result", depth);
         System.out.println(JSON.writeValueAsString(answer));
       }
@@ -87,8 +88,9 @@ public class Broker {
     broker.addConnector("tcp://127.0.0.1:" + settings.jmsPort());
     broker.addConnector("amqp://127.0.0.1:" + settings.amqpPort() + options);
     broker.addConnector("amqp+ssl://127.0.0.1:" + settings.tlsPort() + options);
+    broker.addConnector("amqp://127.0.0.1:" + settings.defaultAmqpPort());
     broker.start();
-    return name -> {
+    return (name, retry) -> {
       var queue = broker.getRegionBroker().getDestinationMap().get(new ActiveMQQueue(name));
       return queue == null ? 0 : queue.getDestinationStatistics().getMessages().getCount();
     };
@@ -115,8 +117,9 @@ public class Broker {
     }
     var server = ActiveMQServers.newActiveMQServer(config, null, new SingleUser());
     server.start();
-    return name -> {
+    return (name, retry) -> {
       var queue = server.locateQueue(name);
+      if (retry) queue.retryMessages(null);
       return queue == null ? 0 : queue.getMessageCount();
     };
   }

@@ -32,6 +32,9 @@ public class JmsClient {
 
   private static Map<String, Object> answer(JsonNode request) {
     var factory = createFactory(request.get("kind").asText(), request.get("port").asInt());
+    if (factory instanceof org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory core) {
+      core.setCompressLargeMessage(request.path("compress").asBoolean());
+    }
     try (var connection = factory.createConnection(Broker.USERNAME, Broker.PASSWORD)) {
       connection.start();
       var action = request.get("action").asText();

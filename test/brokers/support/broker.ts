@@ -13,8 +13,12 @@ export interface Broker {
   readonly jmsPort: number;
   readonly amqpPort: number;
   readonly tlsPort: number;
+  /** On Classic, an AMQP connector without `transport.transformer=jms`. */
+  readonly defaultAmqpPort: number;
   /** Counts the messages in a queue, unacknowledged ones included. */
   depth(queue: string): Promise<number>;
+  /** Runs Artemis's `retryMessages` operation on a dead-letter queue. */
+  retryMessages(queue: string): Promise<void>;
   /** Sends SIGKILL, then starts the broker again with the same ports and journal. */
   killAndRestart(): Promise<void>;
   stop(): Promise<void>;
@@ -34,6 +38,7 @@ export async function startBroker(kind: BrokerKind, options: BrokerOptions = {})
     jmsPort: await findFreePort(),
     amqpPort: await findFreePort(),
     tlsPort: await findFreePort(),
+    defaultAmqpPort: await findFreePort(),
   };
   const queues = ["ActiveMQ.DLQ", ...(options.queues ?? [])];
   const settings = { kind, folder, keyStore: keyStoreFile, queues, ...ports };
@@ -43,6 +48,7 @@ export async function startBroker(kind: BrokerKind, options: BrokerOptions = {})
     kind,
     ...ports,
     depth: (queue) => java.request({ queue }),
+    retryMessages: (queue) => java.request({ queue, retry: true }),
     async killAndRestart() {
       await java.kill();
       java = await startJava("Broker", settings, javaOptions);

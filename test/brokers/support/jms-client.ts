@@ -25,6 +25,8 @@ export interface JmsMessage {
 export interface JmsClient {
   /** Resolves with each message's JMSMessageID. */
   send(broker: Broker, address: string, messages: readonly JmsMessage[]): Promise<string[]>;
+  /** Sends as a Core producer with `compressLargeMessage=true`. */
+  sendCompressed(broker: Broker, address: string, messages: readonly JmsMessage[]): Promise<void>;
   /** Resolves with fewer than `count` messages if none arrives for 30 seconds. */
   receive(broker: Broker, address: string, count: number): Promise<JmsMessage[]>;
   stop(): Promise<void>;
@@ -36,6 +38,8 @@ export async function startJmsClient(): Promise<JmsClient> {
   return {
     send: ({ kind, jmsPort: port }, address, messages) =>
       java.request({ action: "send", kind, port, address, messages }),
+    sendCompressed: ({ kind, jmsPort: port }, address, messages) =>
+      java.request({ action: "send", compress: true, kind, port, address, messages }),
     receive: ({ kind, jmsPort: port }, address, count) =>
       java.request({ action: "receive", kind, port, address, count, idleMs: 30_000 }),
     stop: () => java.kill(),
