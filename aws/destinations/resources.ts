@@ -59,7 +59,11 @@ export function createResourceManager({
       const { encryptionKey, tags: customTags } = (await loadSettings?.()) ?? {};
       const tags = { ...customTags, ...buildTags(network, addresses, resource, name) };
       if (endpoint.service === "sns") return createTopic(sns, name, tags, encryptionKey);
-      await createQueue(sqs, name, tags, {
+      const seconds = resource.make === "destination" ? resource.visibilitySeconds : undefined;
+      const visibility = seconds === undefined ? undefined : { VisibilityTimeout: String(seconds) };
+      // SQS may take a minute to apply an attribute that is set after creation.
+      const hasAttributes = await createQueue(sqs, name, tags, {
+        ...visibility,
         ...getQueueEncryption(encryptionKey),
         ...(isFifoName(name) && fifoAttributes),
         ...(resource.make === "own-queue" && {
@@ -67,10 +71,10 @@ export function createResourceManager({
         }),
       });
       if (resource.make === "own-queue") await allowExistingTopics(sqs, addresses, endpoint);
-      if (resource.make === "destination" && resource.visibilitySeconds !== undefined) {
-        const Attributes = { VisibilityTimeout: String(resource.visibilitySeconds) };
-        await sqs.send(new SetQueueAttributesCommand({ QueueUrl: endpoint.url, Attributes }));
-      }
+      if (visibility && !hasAttributes)
+        await sqs.send(
+          new SetQueueAttributesCommand({ QueueUrl: endpoint.url, Attributes: visibility }),
+        );
     },
 
     remove: async (resource) => {
@@ -115,12 +119,13 @@ const fifoAttributes = {
   FifoThroughputLimit: "perMessageGroupId",
 };
 
+/** Returns false if the queue exists with other attributes. */
 async function createQueue(
   sqs: SQSClient,
   name: string,
   tags: Record<string, string>,
   extraAttributes: Readonly<Record<string, string>>,
-): Promise<void> {
+): Promise<boolean> {
   const attributes = {
     // The longest retention that SQS allows, and its default visibility timeout.
     MessageRetentionPeriod: String(14 * 86_400),
@@ -129,6 +134,7 @@ async function createQueue(
   };
   try {
     await sqs.send(new CreateQueueCommand({ QueueName: name, Attributes: attributes, tags }));
+    return true;
   } catch (cause) {
     // Match on the name, because the JSON and query protocols of SQS use different error codes.
     const { name: code } = cause as Error;
@@ -137,6 +143,7 @@ async function createQueue(
         cause,
       });
     if (!/QueueNameExists|QueueAlreadyExists/.test(code)) throw cause;
+    return false;
   }
 }
 

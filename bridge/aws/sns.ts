@@ -106,20 +106,40 @@ async function createSubscriptionQueue(
   const label = owner.join("-").replace(/[^\w-]/g, "_");
   const digest = sha256(JSON.stringify([topicArn, ...owner]));
   const name = `jms-bridge-${label.slice(0, 40)}-${digest.slice(0, 16)}`;
-  const queue = topicArn.endsWith(".fifo")
-    ? { QueueName: `${name}.fifo`, Attributes: { FifoQueue: "true" } }
-    : { QueueName: name };
+  const isFifo = topicArn.endsWith(".fifo");
+  const QueueName = isFifo ? `${name}.fifo` : name;
+  const typeAttributes = isFifo ? { FifoQueue: "true" } : {};
+  // The queue belongs to the caller's account, which is not known yet. A queue's policy applies only
+  // to that queue, whatever else its resource matches.
+  const [, partition] = topicArn.split(":");
+  const Attributes = {
+    Policy: buildQueuePolicy(`arn:${partition}:sqs:${setup.region}:*:${QueueName}`, topicArn),
+    MessageRetentionPeriod: String(maxRetentionSeconds),
+  };
   const sqs = createSqsClients(setup)(setup.region);
-  try {
-    const { QueueUrl } = await sqs.send(new CreateQueueCommand(queue));
-    const { Attributes: { QueueArn = "" } = {} } = await sqs.send(
-      new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ["QueueArn"] }),
-    );
-    const Attributes = {
-      Policy: buildQueuePolicy(QueueArn, topicArn),
-      MessageRetentionPeriod: String(maxRetentionSeconds),
-    };
+
+  /** SQS may take a minute to apply a policy that is set later, and SNS drops what it denies. */
+  async function createWithPolicy(): Promise<string | undefined> {
+    const queue = { QueueName, Attributes: { ...typeAttributes, ...Attributes } };
+    try {
+      return (await sqs.send(new CreateQueueCommand(queue))).QueueUrl;
+    } catch (error) {
+      if (!/QueueNameExists|QueueAlreadyExists/.test((error as Error).name)) throw error;
+    }
+    // The queue exists with other attributes. Naming only its type returns its URL.
+    const existing = { QueueName, ...(isFifo && { Attributes: typeAttributes }) };
+    const { QueueUrl } = await sqs.send(new CreateQueueCommand(existing));
     await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));
+    return QueueUrl;
+  }
+
+  try {
+    const { Attributes: { QueueArn = "" } = {} } = await sqs.send(
+      new GetQueueAttributesCommand({
+        QueueUrl: await createWithPolicy(),
+        AttributeNames: ["QueueArn"],
+      }),
+    );
     return QueueArn;
   } finally {
     sqs.destroy();

@@ -34,6 +34,30 @@ describe("resource manager", () => {
     });
   });
 
+  test.for([
+    { exists: false, calls: ["create"] },
+    { exists: true, calls: ["create", "set"] },
+  ])("sets the visibility timeout with $calls", async ({ exists, calls }) => {
+    const made: string[] = [];
+    const sqs = stubSqs(({ QueueName, Attributes }: { QueueName?: string; Attributes: object }) => {
+      expect(Attributes).toMatchObject({ VisibilityTimeout: "300" });
+      made.push(QueueName ? "create" : "set");
+      if (exists && QueueName) throw createSqsError("QueueNameExists");
+      return {};
+    });
+    await createResourceManager({
+      addressResolver,
+      network: "net",
+      sqs,
+      sns: stubSns(unused),
+    }).make({
+      make: "destination",
+      destination: { kind: "queue", name: "jobs" },
+      visibilitySeconds: 300,
+    });
+    expect(made).toEqual(calls);
+  });
+
   test("tags with the physical name if the destination name is not a valid tag value", async () => {
     expect((await madeQueue("a$b"))?.tags).toMatchObject({
       "spanmq:destination": "spanmq-net-us-s-a_x24_b",
