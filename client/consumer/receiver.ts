@@ -22,6 +22,8 @@ export interface ReceiverOptions {
   /** Aborts when the consumer starts to close. */
   readonly signal: AbortSignal;
   readonly onProblem: (problem: Error) => void;
+  /** Awaited after each poll that finds no queue. Never rejects. */
+  readonly onNotFound?: () => Promise<void>;
   /** Called once each time the queue has been missing for a minute. */
   readonly onMissing: () => void;
 }
@@ -77,7 +79,7 @@ export function createReceiver(
     }
   }
 
-  function backOff(cause: unknown): Promise<void> {
+  async function backOff(cause: unknown): Promise<void> {
     if (!isNotFoundError(cause)) {
       onProblem(
         new SpanMqError(`polling ${url} failed and will be retried`, {
@@ -87,6 +89,7 @@ export function createReceiver(
       );
       return sleep(failureRetryMs, signal);
     }
+    await options.onNotFound?.();
     // The broker creates queues on first use, so a new consumer's queue may not exist yet.
     missing ??= { since: Date.now(), isReported: false };
     if (!missing.isReported && Date.now() - missing.since >= queueCreationTimeoutMs) {

@@ -15,11 +15,14 @@ const maxReadDelayMs = 500;
  * Returns a function that resolves once the broker delivers to the connection's inbox. Heartbeats
  * normally keep that true. A paused process, such as an idle Lambda function, misses them, and
  * must renew its lease before it asks for a reply. Concurrent calls share one check.
+ *
+ * @param onRecord Receives the stored connection that a check relies on.
  */
 export function createLeaseCheck(
   context: ConnectionContext,
   announce: () => Promise<number>,
   closed: AbortSignal,
+  onRecord: (record: ConnectionRecord) => void,
 ): () => Promise<void> {
   let checkedAt: number | undefined;
   let runningCheck: Promise<void> | undefined;
@@ -36,8 +39,8 @@ export function createLeaseCheck(
     const startedAt = Date.now();
     const record = checkedAt === undefined ? undefined : await readConnection(context);
     closed.throwIfAborted();
-    if (!record?.inbox || record.leaseUntil - startedAt < minLeaseMs)
-      await waitForInbox(context, await announce(), closed);
+    const isLive = record?.inbox && record.leaseUntil - startedAt >= minLeaseMs;
+    onRecord(isLive ? record : await waitForInbox(context, await announce(), closed));
     checkedAt = startedAt;
   }
 
@@ -48,7 +51,7 @@ async function waitForInbox(
   context: ConnectionContext,
   sequenceNumber: number,
   closed: AbortSignal,
-): Promise<void> {
+): Promise<ConnectionRecord> {
   const { broker } = context.config;
   const deadline = Date.now() + creationTimeoutMs;
   for (let delayMs = firstReadDelayMs; Date.now() < deadline; delayMs *= 2) {
@@ -56,7 +59,7 @@ async function waitForInbox(
     closed.throwIfAborted();
     const record = await readConnection(context);
     if (!record || record.counter < sequenceNumber) continue;
-    if (record.inbox) return;
+    if (record.inbox) return record;
     throw new SpanMqError(
       `broker ${broker} has no temporary destinations: deploy it with SpanMQ 0.2 or later`,
       { code: "DESTINATION_NOT_FOUND" },
@@ -68,7 +71,7 @@ async function waitForInbox(
   );
 }
 
-async function readConnection({
+export async function readConnection({
   stateStore,
   id,
 }: ConnectionContext): Promise<ConnectionRecord | undefined> {

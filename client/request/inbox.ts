@@ -6,6 +6,7 @@ import {
   type TemporaryKind,
 } from "../../core/destination/temporary.ts";
 import type { Message, TransportRecord } from "../../core/message/message.ts";
+import type { ConnectionRecord } from "../../core/presence/presence.ts";
 import { isExpired } from "../../core/routing/expiry.ts";
 import { deadLetterExpired, decodeRecord } from "../consumer/consumer.ts";
 import { type Outcome, pollQueue } from "../consumer/poll.ts";
@@ -13,7 +14,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { closedError, SpanMqError } from "../shared/errors.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { createSharedController } from "../shared/waiting.ts";
-import { createLeaseCheck } from "./inbox-lease.ts";
+import { createLeaseCheck, readConnection } from "./inbox-lease.ts";
 
 /** Consecutive requests share one poll loop, and an unused inbox costs no polls. */
 const pollLingerMs = 2_000;
@@ -31,11 +32,14 @@ export class Inbox {
   #polling: AbortController | undefined;
   #lingerTimer: NodeJS.Timeout | undefined;
   #createdCount = 0;
+  #generation = 0;
 
   /** @param announce Asks the broker for the inbox. Returns the announcement's sequence number. */
   constructor(context: ConnectionContext, announce: () => Promise<number>) {
     this.#context = context;
-    this.#ensureLease = createLeaseCheck(context, announce, this.#closed.signal);
+    this.#ensureLease = createLeaseCheck(context, announce, this.#closed.signal, (record) =>
+      this.#followInbox(record),
+    );
   }
 
   /** Creates a temporary destination, and returns its name once messages can reach it. */
@@ -64,9 +68,22 @@ export class Inbox {
     await this.#polls.drain();
   }
 
+  /** The broker replaces an inbox that it deleted while the process was paused. */
+  #followInbox(record: ConnectionRecord | undefined): void {
+    const generation = record?.inboxGeneration ?? 0;
+    if (!record?.inbox || generation === this.#generation) return;
+    this.#generation = generation;
+    if (!this.#polling) return;
+    this.#polling.abort();
+    this.#polling = this.#startPolling();
+  }
+
   #startPolling(): AbortController {
     const { id, addresses, sqs, receiveSqs, onProblem } = this.#context;
-    const { url } = addresses.queueOf({ to: "own-queue", queue: getInboxName(id) });
+    const { url } = addresses.queueOf({
+      to: "own-queue",
+      queue: getInboxName(id, this.#generation),
+    });
     const polling = createSharedController();
     const missing = `the inbox ${url} has been missing for a minute: connect again`;
     void this.#polls.run(() =>
@@ -79,6 +96,9 @@ export class Inbox {
         signal: polling.signal,
         handle: (record) => this.#handleRecord(url, record),
         onProblem,
+        // The next poll repeats a failed read, and `onMissing` reports one that keeps failing.
+        onNotFound: async () =>
+          this.#followInbox(await readConnection(this.#context).catch(() => undefined)),
         onMissing: () => onProblem(new SpanMqError(missing, { code: "DESTINATION_NOT_FOUND" })),
       }),
     );

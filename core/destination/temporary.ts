@@ -35,7 +35,10 @@ export function getTemporaryOwner(destination: Destination): TemporaryOwner | un
   return { broker: brokerId(broker), connection: connectionId(connection) };
 }
 
-/** Names the inbox: the one client queue for all of a connection's temporary destinations. */
-export function getInboxName(connection: ConnectionId): string {
-  return `${connection}.inbox`;
+/**
+ * Names the inbox: the one client queue for all of a connection's temporary destinations. SQS blocks
+ * a deleted queue's name for a minute, so an inbox that replaces another has the next generation.
+ */
+export function getInboxName(connection: ConnectionId, generation = 0): string {
+  return generation === 0 ? `${connection}.inbox` : `${connection}.inbox.${generation}`;
 }

@@ -131,7 +131,7 @@ export function findOrphanedQueues(record: ConnectionRecord, now: number): Clien
   const inUse = new Set(
     isOver ? [] : buildClientPresence(record, 0).map(({ ownQueue }) => ownQueue),
   );
-  if (record.inbox && !isOver) inUse.add(getInboxName(record.connection));
+  if (record.inbox && !isOver) inUse.add(getInboxName(record.connection, record.inboxGeneration));
   return record.ownQueues.filter(({ queue }) => !inUse.has(queue));
 }
 
@@ -153,8 +153,8 @@ function listClientQueues({ destination, ownQueue, durable }: PresenceRecord): C
 }
 
 /** An inbox is deleted with its messages, like the queue of a topic subscription. */
-function listInbox({ connection, inbox }: ConnectionState): ClientQueue[] {
-  return inbox ? [{ queue: getInboxName(connection), private: false }] : [];
+function listInbox({ connection, inbox, inboxGeneration }: ConnectionState): ClientQueue[] {
+  return inbox ? [{ queue: getInboxName(connection, inboxGeneration), private: false }] : [];
 }
 
 /** A known entry wins over an added one, so a queue that is being removed keeps that mark. */

@@ -38,6 +38,10 @@ export interface ConnectionState {
   readonly readsBase64?: boolean;
   /** The connection has an inbox: one client queue for all its temporary destinations. */
   readonly inbox?: boolean;
+  /** The client reads `inboxGeneration` from its record. An older one knows only the first name. */
+  readonly followsInbox?: boolean;
+  /** How many of its inboxes were deleted while the connection was paused. The broker sets it. */
+  readonly inboxGeneration?: number;
   /** For operators only. Routing ignores it. */
   readonly failures?: readonly HandlerFailure[];
 }

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { createSqsError } from "../../aws/fixtures.ts";
 import { createRegions, settle } from "../failover/fake-regions.ts";
 import { advance, useFakeClock } from "../fake-broker.ts";
 import { FakeInbox } from "./fake-inbox.ts";
@@ -52,6 +53,25 @@ describe("request", () => {
     const announcements = broker.events.length;
     await ask("b");
     expect(broker.events).toHaveLength(announcements + 1);
+  });
+
+  test.for(["a request", "a failed poll"])("follows a replaced inbox after %s", async (trigger) => {
+    const polled: string[] = [];
+    const send = broker.send.bind(broker);
+    let deleted = "none";
+    broker.send = async (command, options) => {
+      const { QueueUrl = "", WaitTimeSeconds } = command.input;
+      if (WaitTimeSeconds) polled.push(QueueUrl.split("-s-")[1] ?? "");
+      if (QueueUrl.endsWith(deleted)) throw createSqsError("QueueDoesNotExist");
+      return send(command, options);
+    };
+    await settle(broker.connection.createTemporaryQueue());
+    await advance(61_000);
+    broker.record = { ...broker.record, inboxGeneration: 1 };
+    if (trigger === "a request") await ask("a");
+    else deleted = "inbox";
+    await advance(25_000);
+    expect([...new Set(polled)]).toEqual(["c-inbox", "c-inbox-1"]);
   });
 
   test("times out, and never sends a request that timed out before its inbox existed", async () => {

@@ -39,18 +39,18 @@ import { assertNoQueueBeingDeleted, cleanUpClientQueues, ensureInbox } from "./q
 export async function applyConnection(
   ports: ControlPorts,
   config: Pick<BrokerConfig, "consumers">,
-  reported: ConnectionState,
+  received: ConnectionState,
   sentAt: number,
   now: number,
 ): Promise<EventEffects> {
   const { stateStore } = ports;
-  const registration = await readRegistration(stateStore, reported);
+  const registration = await readRegistration(stateStore, received);
   const { stored } = registration;
-  if (stored && getIgnoreReason(stored.value, reported) !== undefined)
-    return removeStalePresence(stateStore, stored.value, reported);
+  if (stored && getIgnoreReason(stored.value, received) !== undefined)
+    return removeStalePresence(stateStore, stored.value, received);
 
-  assertNoQueueBeingDeleted(stored?.value, reported);
-  await ensureInbox(ports, stored?.value, reported);
+  assertNoQueueBeingDeleted(stored?.value, received);
+  const reported = await ensureInbox(ports, stored?.value, received);
   // A deployment may have declared a durable subscription that this client must now give up.
   const usesDeclared = reported.consumers
     .filter(isDurable)

@@ -58,20 +58,28 @@ export function assertNoQueueBeingDeleted(
 
 /**
  * Creates a connection's inbox. Call this before storing the connection, because the client and
- * dispatch take the stored record as proof that the inbox exists.
+ * dispatch take the stored record as proof that the inbox exists. Returns the report with the
+ * inbox's generation, which rises if the previous inbox was deleted.
  *
  * Crash window: the retry, or any later report, records the inbox for cleanup.
  */
 export async function ensureInbox(
   { resources }: Pick<ControlPorts, "resources">,
   stored: ConnectionRecord | undefined,
-  { connection, inbox, closed }: ConnectionState,
-): Promise<void> {
-  if (!inbox || closed) return;
-  const queue = getInboxName(connection);
-  const known = stored?.ownQueues.find((entry) => entry.queue === queue);
-  if (known?.ending) throw new ConflictError(`client queue ${queue}`);
-  if (!known) await resources.make({ make: "own-queue", queue });
+  reported: ConnectionState,
+): Promise<ConnectionState> {
+  const { connection, inbox, followsInbox, closed } = reported;
+  if (!inbox) return reported;
+  let generation = stored?.inboxGeneration ?? 0;
+  const known = stored?.ownQueues.find(
+    ({ queue }) => queue === getInboxName(connection, generation),
+  );
+  if (!closed && (!known || known.ending)) {
+    if (stored?.inbox && followsInbox) generation += 1;
+    else if (known) throw new ConflictError(`client queue ${known.queue}`);
+    await resources.make({ make: "own-queue", queue: getInboxName(connection, generation) });
+  }
+  return generation === 0 ? reported : { ...reported, inboxGeneration: generation };
 }
 
 /** Marks the queues as `ending` first, so that their consumers cannot resume during deletion. */

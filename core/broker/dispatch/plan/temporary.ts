@@ -83,8 +83,10 @@ async function planInboxDelivery(
   { connection }: TemporaryOwner,
 ): Promise<Plan> {
   const { destination } = message;
-  if (hasLiveInbox(await readConnection(connection), now)) {
-    const target = { to: "own-queue", queue: getInboxName(connection) } as const;
+  const record = await readConnection(connection);
+  if (hasLiveInbox(record, now)) {
+    const queue = getInboxName(connection, record?.inboxGeneration);
+    const target = { to: "own-queue", queue } as const;
     return { plan: "hand-over", target, destination, reason: "temporary-destination" };
   }
   if (destination.kind === "temp-topic") return { plan: "drop", reason: "no-subscriber" };

@@ -72,8 +72,9 @@ describe("request/reply", () => {
     expect(listTemporaryResources(net)).toEqual([]);
   });
 
-  test("a connection that resumes after its inbox was deleted gets a new one", async () => {
+  test("a connection that resumes after its inbox was deleted gets one with a new name", async () => {
     const { net, owner, name } = await start();
+    const deleted = listTemporaryResources(net);
     owner.goSilent();
     await net.run(20 * minuteMs);
     await owner.wake();
@@ -81,6 +82,11 @@ describe("request/reply", () => {
     net.send("b", name, ["reply"]);
     await net.run(0);
     expect(owner.bodies()).toEqual(["reply"]);
+    await net.run(5 * minuteMs);
+    expect(listTemporaryResources(net)).toEqual([`${deleted}-1`]);
+    await owner.close();
+    await net.run();
+    expect(listTemporaryResources(net)).toEqual([]);
   });
 
   test.for([
