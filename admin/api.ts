@@ -9,6 +9,7 @@ import type {
   DurableInfo,
 } from "./types/destinations.ts";
 import type { DoctorOptions, DoctorReport } from "./types/doctor.ts";
+import type { MoveDurableRequest, MoveDurableResult } from "./types/durables.ts";
 import type {
   AdminMessage,
   BrowseRequest,
@@ -67,6 +68,11 @@ export interface Admin {
   listDemand(query: BrokerFilter & { readonly destination: string }): Promise<Listing<DemandInfo>>;
   listConsumers(query?: ConsumerQuery): Promise<Listing<ConsumerInfo>>;
   listDurables(query?: ConsumerQuery): Promise<Listing<DurableInfo>>;
+  /**
+   * Moves a durable subscription's messages to the one of the same name at another broker, and
+   * deletes it. @throws SpanMqError `MOVE_FAILED` if messages remain; call it again to continue.
+   */
+  moveDurable(request: MoveDurableRequest): Promise<MoveDurableResult>;
 
   listLinks(query?: BrokerFilter): Promise<Listing<LinkStatus>>;
   /** Resolves when the link forwards messages. @throws SpanMqError `TIMEOUT` */

@@ -23,6 +23,7 @@ import {
 } from "./shared/network.ts";
 import { purgeQueue } from "./shared/queues.ts";
 import { readStatus } from "./status/status.ts";
+import { moveDurable } from "./subscriptions/move.ts";
 import { explainLiveFlow } from "./why/why.ts";
 
 /**
@@ -48,6 +49,7 @@ export function createAdmin(network: AdminNetwork): Admin {
     listDemand: (query) => listDemand(network, query),
     listConsumers: (query) => listConsumers(network, query),
     listDurables: (query) => listDurables(network, query),
+    moveDurable: (request) => moveDurable(network, request),
     listLinks: (query) => listLinks(network, query),
     startLink: (link, options) => commandLink(network, link, "start", options),
     stopLink: (link, options) => commandLink(network, link, "stop", options),

@@ -11,6 +11,7 @@ export { connectAdmin } from "./connect.ts";
 export type { AdminBrokerOptions, AdminOptions } from "./shared/network.ts";
 export type * from "./types/destinations.ts";
 export type * from "./types/doctor.ts";
+export type * from "./types/durables.ts";
 export type * from "./types/messages.ts";
 export type * from "./types/status.ts";
 export type * from "./types/why.ts";

@@ -6,6 +6,7 @@ import { addConsumerCommands } from "./admin/consumers.ts";
 import { addDestinationsCommand } from "./admin/destinations.ts";
 import { addDlqCommand } from "./admin/dlq.ts";
 import { addDoctorCommand } from "./admin/doctor.ts";
+import { addDurableCommand } from "./admin/durable.ts";
 import { addLinkCommand } from "./admin/link.ts";
 import { addMessageCommands } from "./admin/messages.ts";
 import { addStatusCommand } from "./admin/status.ts";
@@ -77,6 +78,7 @@ function createProgram(): Command {
   addConsumerCommands(program);
   addMessageCommands(program);
   addDlqCommand(program);
+  addDurableCommand(program);
   addLinkCommand(program);
   addBridgeCommand(program);
   return program;

@@ -13,6 +13,12 @@ import type { DeadLetter, DeadLetterRequest } from "../types/messages.ts";
 import type { DeadLetterQueue } from "../types/status.ts";
 import { findOrigin } from "./origin.ts";
 import { selectDeadLetterQueues } from "./queues.ts";
+import {
+  findSubscriberArn,
+  isFromSubscriber,
+  readSubscribers,
+  type Subscriber,
+} from "./subscribers.ts";
 
 /** How many dead letters one scan can pass over. Each stays in flight until the scan ends. */
 export const maxSkipped = 10_000;
@@ -25,11 +31,14 @@ export async function listDeadLetters(
   checkInteger("limit", limit, 1, 1_000);
   const matches = createDeadLetterFilter(request);
   const broker = await network.open(request.broker);
+  const subscribers = await readSubscribers(broker);
   const letters: DeadLetter[] = [];
   for (const queue of await selectDeadLetterQueues(broker, request.queue)) {
     for await (const records of createScan(broker, queue).readBatches(maxSkipped, signal)) {
       letters.push(
-        ...records.map((record) => describeDeadLetter(broker, queue, record)).filter(matches),
+        ...records
+          .map((record) => describeDeadLetter(broker, queue, record, subscribers))
+          .filter(matches),
       );
       if (letters.length >= limit) return letters.slice(0, limit);
     }
@@ -58,6 +67,7 @@ export function describeDeadLetter(
   broker: AdminBroker,
   queue: DeadLetterQueue,
   record: ScannedRecord,
+  subscribers: readonly Subscriber[],
 ): DeadLetter {
   const { destination, arn } = findOrigin(broker, queue, record);
   const readAs = queue.kind === "destination" ? toDestination(queue.queue) : destination;
@@ -67,16 +77,21 @@ export function describeDeadLetter(
   const stated = record.sourceArn ? undefined : readReason(record.attributes);
   const explanation = stated?.why ?? message?.properties[failureCauseProperty]?.toString();
   const wasMoved = record.sourceArn !== undefined || queue.kind === "consumer";
+  const reason = stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(explanation));
+  const redriveTo =
+    destination && isFromSubscriber(record, destination, reason)
+      ? findSubscriberArn(subscribers, record, destination)
+      : arn;
   return {
     broker: queue.broker,
     queue: queue.queue,
     id: message?.id ?? record.id,
-    reason: stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(explanation)),
+    reason,
     ...(explanation && { explanation }),
     ...(destination && { originalDestination: toDestinationKey(destination) }),
     ...(stated?.subscription && { subscription: stated.subscription }),
     sentAt: record.sentAt,
-    ...(arn && { redriveTo: arn }),
+    ...(redriveTo && { redriveTo }),
     ...(message && { message }),
     body: record.body,
     attributes: record.attributes,

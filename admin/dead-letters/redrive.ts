@@ -9,12 +9,14 @@ import type { DeadLetterQueue } from "../types/status.ts";
 import { createDeadLetterFilter, createScan, describeDeadLetter, maxSkipped } from "./list.ts";
 import { selectDeadLetterQueues } from "./queues.ts";
 import { parseRedirect, type Redirect, resend, type SelectedLetter } from "./resend.ts";
+import { readSubscribers, type Subscriber } from "./subscribers.ts";
 
 interface RedriveRun {
   readonly broker: AdminBroker;
   readonly request: RedriveRequest;
   readonly redirect: Redirect | undefined;
   readonly matches: (letter: DeadLetter) => boolean;
+  readonly subscribers: readonly Subscriber[];
   readonly startedAt: number;
   readonly failed: RedriveResult["failed"][number][];
   redriven: number;
@@ -44,6 +46,7 @@ export async function redrive(
     request,
     redirect,
     matches,
+    subscribers: await readSubscribers(broker),
     startedAt: Date.now(),
     failed: [],
     redriven: 0,
@@ -70,7 +73,10 @@ async function redriveQueue(run: RedriveRun, queue: DeadLetterQueue): Promise<bo
     run.newer += records.length - older.length;
     newerBatches = older.length === 0 ? newerBatches + 1 : 0;
     const selected = older
-      .map((record) => ({ record, letter: describeDeadLetter(run.broker, queue, record) }))
+      .map((record) => ({
+        record,
+        letter: describeDeadLetter(run.broker, queue, record, run.subscribers),
+      }))
       .filter(({ letter }) => run.matches(letter));
     const canContinue = await moveBatch(run, scan, selected.slice(0, limit - run.redriven));
     onProgress?.(toResult(run, false));

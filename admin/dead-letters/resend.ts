@@ -3,26 +3,34 @@ import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { sendToQueue } from "../../aws/shared/send.ts";
 import { checkSendDestination } from "../../client/producer/message.ts";
 import { SpanMqError } from "../../client/shared/errors.ts";
-import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { withDeadLetterReason } from "../../core/message/dead-letter.ts";
 import { getMessageGroup, getSharedQueueGroup } from "../../core/message/group.ts";
 import type { WireMessage } from "../../core/message/message.ts";
 import { isPack } from "../../core/message/pack.ts";
+import { reviveDeadLetter } from "../../core/message/redrive.ts";
 import {
   destinationAttribute,
   headerAttribute,
   toTextAttribute,
 } from "../../core/message/wire/attributes.ts";
 import { parseEnvelope } from "../../core/message/wire/envelope.ts";
-import { findTopic } from "../messages/decode.ts";
+import { decodeMessage, findTopic } from "../messages/decode.ts";
 import type { ScannedRecord } from "../messages/scan.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { parseName } from "../shared/names.ts";
-import { getResourceName, getSqsClient } from "../shared/queues.ts";
+import { describeSendFailure, getSqsClient } from "../shared/queues.ts";
+import { deliverToSubscription } from "../subscriptions/deliver.ts";
 import type { DeadLetter } from "../types/messages.ts";
 import { getIngressArn } from "./origin.ts";
 import { isQueueArn } from "./queues.ts";
+import { isFromSubscriber } from "./subscribers.ts";
 
 /** A target that the operator chose. With a `destination`, `arn` is the broker's ingress queue. */
 export interface Redirect {
@@ -54,6 +62,11 @@ export async function resend(
   redirect: Redirect | undefined,
 ): Promise<string | undefined> {
   const { record, letter } = selected;
+  const original = letter.originalDestination
+    ? toDestination(letter.originalDestination)
+    : undefined;
+  if (!redirect && original && isFromSubscriber(record, original, letter.reason))
+    return returnToSubscriber(broker, selected, original);
   const arn = redirect?.arn ?? letter.redriveTo;
   if (arn === undefined) return "its origin is unknown: choose a target with --to";
   if (redirect && isPack(record))
@@ -73,9 +86,25 @@ export async function resend(
   const [result] = await sendToQueue(getSqsClient(broker, target), target.url, [
     { wire, ...(isFifoName(arn) && { order }) },
   ]);
-  if (result?.status === "accepted") return undefined;
-  const outcome = result?.status === "refused" ? "rejected it" : "may or may not have received it";
-  return `${getResourceName(arn)} ${outcome} (${result?.why})`;
+  return describeSendFailure(arn, result);
+}
+
+async function returnToSubscriber(
+  broker: AdminBroker,
+  { record, letter }: SelectedLetter,
+  topic: Destination,
+): Promise<string | undefined> {
+  if (letter.redriveTo === undefined)
+    return (
+      "the subscriber that failed is gone or unknown: to publish it to all subscribers, " +
+      `use --to ${letter.originalDestination}`
+    );
+  const decoded = decodeMessage(broker, record, topic);
+  if (!decoded) return "it cannot be decoded: choose a target with --to";
+  const message = reviveDeadLetter(decoded, sha256(`redrive|${record.id}`).slice(0, 16));
+  // A new id starts a new delivery count.
+  const id = getDeduplicationId(message);
+  return deliverToSubscription(broker, parseQueueArn(letter.redriveTo), { ...message, id });
 }
 
 function toReturnedWire(broker: AdminBroker, { record, letter }: SelectedLetter): WireMessage {

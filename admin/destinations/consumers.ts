@@ -4,13 +4,9 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { getBridgeInputQueue } from "../../core/config/jms-bridge.ts";
 import { getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
-import {
-  type DurableKey,
-  formatSubscriptionName,
-  getSubscriberQueueName,
-} from "../../core/destination/durable-queue.ts";
+import { type DurableKey, formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import { buildDeclaredPresence, buildDiscoveredPresence } from "../../core/presence/consumers.ts";
-import { getDurableConsumerQueue, hasSubscriber } from "../../core/presence/durable.ts";
+import { getSubscriptionQueue, hasSubscriber } from "../../core/presence/durable.ts";
 import type {
   ConnectionRecord,
   ConsumerSpec,
@@ -126,10 +122,7 @@ export async function readDurables(
     const { consumer, takenBy, ending } = value;
     const holder = connections.find(({ connection }) => connection === takenBy);
     const state = hasSubscriber(value, holder?.consumers ?? []) ? "online" : "offline";
-    const queueName = getSubscriberQueueName(
-      getDurableConsumerQueue(consumer),
-      toDestination(consumer.destination),
-    );
+    const queueName = getSubscriptionQueue(consumer);
     return describe(consumer, consumer.durable, ending ? "removing" : state, queueName);
   });
   for (const consumer of config.consumers) {

@@ -3,6 +3,7 @@ import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
 import { createSqsClients } from "../../aws/shared/clients.ts";
 import { isNotFoundError } from "../../aws/shared/errors.ts";
 import { SpanMqError } from "../../client/shared/errors.ts";
+import type { SendResult } from "../../core/ports/send.ts";
 import type { Depth } from "../types/status.ts";
 import type { AdminBroker } from "./broker.ts";
 
@@ -87,4 +88,14 @@ export function getDisplayUrl({ setup }: AdminBroker, { url }: QueueEndpoint): s
 
 export function getResourceName(arn: string): string {
   return arn.slice(arn.lastIndexOf(":") + 1);
+}
+
+/** Returns undefined if the queue accepted the message. */
+export function describeSendFailure(
+  arn: string,
+  result: SendResult | undefined,
+): string | undefined {
+  if (result?.status === "accepted") return undefined;
+  const outcome = result?.status === "refused" ? "rejected it" : "may or may not have received it";
+  return `${getResourceName(arn)} ${outcome} (${result?.why})`;
 }

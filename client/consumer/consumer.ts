@@ -185,9 +185,9 @@ export async function deadLetterExpired(
   record: TransportRecord,
   message: Message,
 ): Promise<Outcome> {
-  const { config, addresses, sqs, onProblem } = context;
+  const { addresses, onProblem } = context;
   try {
-    await reportExpired({ config, addresses, sqs }, spec, record, message);
+    await reportExpired(context, spec, record, message);
     return "acknowledge";
   } catch (cause) {
     const text =

@@ -108,7 +108,7 @@ export async function readRejectedConsumers({
 
 /** Deletes a durable subscription with its messages, and waits until the broker has done so. */
 export async function removeDurable(
-  { config, stateStore, events }: ConnectionContext,
+  { config, stateStore, events }: Pick<ConnectionContext, "config" | "stateStore" | "events">,
   durable: DurableKey,
 ): Promise<void> {
   const id = getDurableId(durable);

@@ -8,6 +8,8 @@ import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { encodeConsumerReport, encodeExpiryReport } from "../../core/routing/expiry.ts";
 
 interface ExpiryContext {
+  /** The connection's id. */
+  readonly id: string;
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly sqs: SQSClient;
@@ -21,37 +23,39 @@ interface ExpiryContext {
  * message is dead-lettered twice.
  */
 export async function reportExpired(
-  { config, addresses, sqs }: ExpiryContext,
-  { durable }: ConsumerSpec,
+  context: ExpiryContext,
+  spec: ConsumerSpec,
   record: TransportRecord,
   message: Message,
 ): Promise<void> {
-  const wire = encodeExpiryReport(
-    record,
-    message,
-    config,
-    durable && formatSubscriptionName(durable),
-  );
-  if (wire) await sendToIngress({ addresses, sqs }, wire);
+  const { subscription, consumer } = nameSubscriber(context, spec, message);
+  const wire = encodeExpiryReport(record, message, context.config, subscription, consumer);
+  if (wire) await sendToIngress(context, wire);
 }
 
 /** Like `reportExpired`, for a message that has used up its deliveries. */
 export async function reportExhausted(
   context: ExpiryContext,
-  { durable }: ConsumerSpec,
+  spec: ConsumerSpec,
   record: TransportRecord,
   message: Message,
   failure: string,
 ): Promise<void> {
-  const subscription = durable && formatSubscriptionName(durable);
-  const report = { reason: "redelivery-limit", subscription, failure };
+  const report = { reason: "redelivery-limit", failure, ...nameSubscriber(context, spec, message) };
   await sendToIngress(context, encodeConsumerReport(record, message, report));
 }
 
-async function sendToIngress(
-  { addresses, sqs }: Omit<ExpiryContext, "config">,
-  wire: WireMessage,
-): Promise<void> {
+/** A redrive returns a topic message only to the subscriber that its dead letter names. */
+function nameSubscriber(
+  { id: connection }: ExpiryContext,
+  { id, durable }: ConsumerSpec,
+  { destination }: Message,
+): { readonly subscription?: string; readonly consumer?: string } {
+  if (durable) return { subscription: formatSubscriptionName(durable) };
+  return destination.kind === "topic" ? { consumer: `${connection}/${id}` } : {};
+}
+
+async function sendToIngress({ addresses, sqs }: ExpiryContext, wire: WireMessage): Promise<void> {
   const { url } = getQueueEndpoint(addresses.own, addresses.own.ingressQueue);
   await sqs.send(new SendMessageCommand({ QueueUrl: url, ...toQueueFields(wire) }));
 }

@@ -2,6 +2,7 @@ import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import { applyOwnershipPolicy } from "../../core/ownership/consumers.ts";
+import { isDurable } from "../../core/presence/durable.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { Consumer } from "../api.ts";
 import { createClose } from "../shared/closing.ts";
@@ -12,6 +13,7 @@ import { TaskSet } from "../shared/tasks.ts";
 import { checkConsumerArguments, checkSelector } from "../shared/validation.ts";
 import { type Handler, type RunningConsumer, startConsumer } from "./consumer.ts";
 import { acquireDurable, readRejectedConsumers } from "./durable.ts";
+import { reportDurableElsewhere } from "./durable-elsewhere.ts";
 import { FailureTracker } from "./failures.ts";
 
 /**
@@ -140,9 +142,14 @@ export class ConsumerRegistry {
   }
 
   async #register(spec: ConsumerSpec, signal: AbortSignal | undefined): Promise<void> {
-    if (spec.durable)
-      await acquireDurable(this.#context, spec, () => this.#announce(), [this.#closing, signal]);
-    else await this.#announce();
+    if (!isDurable(spec)) {
+      await this.#announce();
+      return;
+    }
+    await Promise.all([
+      acquireDurable(this.#context, spec, () => this.#announce(), [this.#closing, signal]),
+      reportDurableElsewhere(this.#context, spec),
+    ]);
   }
 
   async #remove({ spec, running }: Registration): Promise<void> {
@@ -163,7 +170,7 @@ export class ConsumerRegistry {
       closed: this.#isClosed,
       // Tells the broker that this client can read a base64 `SpanMQ` attribute, not only JSON.
       readsBase64: true,
-      ...(this.#hasInbox && { inbox: true }),
+      ...(this.#hasInbox && { inbox: true, followsInbox: true }),
       ...(failures.length > 0 && { failures }),
     } as const;
     try {

@@ -23,6 +23,8 @@ export interface DeadLetterReason {
   readonly destination: string;
   /** The durable subscription that held the message, as `clientID:subscriptionName`. */
   readonly subscription?: string | undefined;
+  /** The non-durable subscriber that held the message, as `<connection>/<consumer>`. */
+  readonly consumer?: string | undefined;
   /** Only in a consumer's report: how the last permitted delivery failed. */
   readonly failure?: string | undefined;
 }
@@ -36,6 +38,7 @@ export interface ConsumerReport {
   readonly failure?: string | undefined;
   readonly destination: string;
   readonly subscription?: string | undefined;
+  readonly consumer?: string | undefined;
 }
 
 const reasonSchema = z.object({
@@ -44,6 +47,7 @@ const reasonSchema = z.object({
   failure: z.string().optional(),
   destination: z.string(),
   subscription: z.string().optional(),
+  consumer: z.string().optional(),
   attributes: recordSchema(z.object({ type: z.string(), value: z.string() })).optional(),
 });
 

@@ -32,7 +32,7 @@ export function prepareRedrive(
     ["expired", "redelivery-limit"].includes(readReason(record.attributes)?.reason ?? "")
   ) {
     // The new dead-letter id derives from the SQS id, so a redelivery of this record gets the same.
-    return reviveExpired(message, hash(`redrive|${record.id}`).slice(0, 16));
+    return reviveDeadLetter(message, hash(`redrive|${record.id}`).slice(0, 16));
   }
   // Clear the expiration. It may have passed in the dead-letter queue, and a policy could then drop
   // the message.
@@ -46,7 +46,10 @@ export function prepareRedrive(
  * new dead-letter id (`burial`) to pass their duplicate detection. A queue message may also visit
  * them again.
  */
-function reviveExpired({ originalDestination: _, ...message }: Message, burial: string): Message {
+export function reviveDeadLetter(
+  { originalDestination: _, ...message }: Message,
+  burial: string,
+): Message {
   const {
     [failureCauseProperty]: _cause,
     originalExpiration: _expiration,

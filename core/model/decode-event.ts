@@ -73,10 +73,12 @@ const controlEventSchema = z.discriminatedUnion("event", [
       closed: z.boolean(),
       readsBase64: z.boolean().optional(),
       inbox: z.boolean().optional(),
+      followsInbox: z.boolean().optional(),
       // A malformed report must not cost the connection its lease.
       failures: z.array(handlerFailure).optional().catch(undefined),
     }),
   }),
+  z.object({ event: z.literal("detach"), durable, madeAt: nonNegativeInt }),
   z.object({ event: z.literal("unsubscribe"), durable, madeAt: nonNegativeInt }),
   z.object({
     event: z.literal("hint"),

@@ -17,6 +17,8 @@ export type ControlEvent =
   | { readonly event: "connection"; readonly state: ConnectionState }
   /** Remove the durable subscription that was created at `madeAt`, and its messages. */
   | { readonly event: "unsubscribe"; readonly durable: DurableKey; readonly madeAt: number }
+  /** Stop that subscription from collecting, and keep its messages. */
+  | { readonly event: "detach"; readonly durable: DurableKey; readonly madeAt: number }
   /** A peer's demand (its consumers for a destination) has changed and should be read again. */
   | {
       readonly event: "hint";

@@ -4,6 +4,7 @@ import {
   type DurableKey,
   getDurableId,
   getDurableQueueName,
+  getSubscriberQueueName,
 } from "../destination/durable-queue.ts";
 import type { ConnectionId } from "../ids.ts";
 import type { ConsumerSpec } from "./presence.ts";
@@ -18,6 +19,8 @@ export interface DurableSubscription {
   readonly madeAt: number;
   /** Set while it is being removed. */
   readonly ending?: true;
+  /** Set with `ending` while its messages are moved away. Once `detached`, it collects no more. */
+  readonly move?: "detaching" | "detached";
 }
 
 export type DurableConsumer = ConsumerSpec & { readonly durable: DurableKey };
@@ -34,6 +37,14 @@ export function getDurableConsumerQueue({
   noLocal,
 }: DurableConsumer): string {
   return getDurableQueueName(durable, toDestination(destination), { selector, noLocal });
+}
+
+/** Returns the logical name of the subscription's queue. */
+export function getSubscriptionQueue(consumer: DurableConsumer): string {
+  return getSubscriberQueueName(
+    getDurableConsumerQueue(consumer),
+    toDestination(consumer.destination),
+  );
 }
 
 /** True if the subscriber is among the current consumers of the `takenBy` connection. */
@@ -92,6 +103,11 @@ export function evaluateDurableRequest(
       why: `${label} is declared in the configuration: poll its queue, or take that line out`,
     };
   if (!stored) return { verdict: "take" };
+  if (stored.move)
+    return {
+      verdict: "refuse",
+      why: `${label} is being moved to another broker: finish spanmq durable move first`,
+    };
   if (stored.ending) return { verdict: "wait" };
   if (hasSubscriber(stored, holderConsumers))
     return {

@@ -71,18 +71,19 @@ export function encodeExpiryReport(
   message: Message,
   { destinationPolicies = [], advisorySupport, topics }: BrokerConfig,
   subscription?: string,
+  consumer?: string,
 ): WireMessage | undefined {
   const { deadLetterStrategy } = resolvePolicy(destinationPolicies, message.destination);
   const isWatched = advisorySupport && topics.includes(getExpiryAdvisoryName(message.destination));
   if (!isWatched && !getExpiryDestination(deadLetterStrategy, message)) return undefined;
-  return encodeConsumerReport(received, message, { reason: "expired", subscription });
+  return encodeConsumerReport(received, message, { reason: "expired", subscription, consumer });
 }
 
 /** Encodes a received message with the reason why its consumer returns it to the broker. */
 export function encodeConsumerReport(
   received: WireMessage,
   message: Message,
-  report: Pick<DeadLetterReason, "reason" | "subscription" | "failure">,
+  report: Pick<DeadLetterReason, "reason" | "subscription" | "consumer" | "failure">,
 ): WireMessage {
   // A message in an SNS envelope has no header attribute, so it must be encoded again.
   const wire = received.attributes[headerAttribute] ? received : encodePublish(message, "json");
@@ -90,6 +91,7 @@ export function encodeConsumerReport(
     reason: report.reason,
     destination: toDestinationKey(message.destination),
     subscription: report.subscription,
+    consumer: report.consumer,
     failure: report.failure,
   });
 }

@@ -1,5 +1,6 @@
 import { Grant, type IGrantable } from "aws-cdk-lib/aws-iam";
 import { CfnFunction, type IFunction } from "aws-cdk-lib/aws-lambda";
+import { buildArn } from "../../core/destination/location.ts";
 import type { LocalAddresses } from "../config/topology.ts";
 import { grantKeys } from "../settings/encryption.ts";
 import { getClientQueueArnPattern, restrictToPartitions, rowReadActions } from "./scopes.ts";
@@ -46,10 +47,26 @@ export function grantClientConsume(
     resourceArns: [local.tableArn(local.auditTable)],
     conditions: restrictToPartitions("deliveries|*"),
   });
+  // A durable subscriber looks for its subscription at the other brokers.
+  const lookupGrant = Grant.addToPrincipal({
+    grantee,
+    actions: ["sqs:GetQueueAttributes"],
+    resourceArns: [getNetworkDurableArnPattern(local)],
+  });
   return consumeGrant
+    .combine(lookupGrant)
     .combine(ingressGrant)
     .combine(countGrant)
     .combine(grantConnect(grantee, local));
+}
+
+/**
+ * Matches the queues of durable subscriptions at all of the network's brokers in this account. Very
+ * long broker names leave only "du" of the prefix "durable".
+ */
+function getNetworkDurableArnPattern({ prefix, location }: LocalAddresses): string {
+  const name = `${prefix.replace(/[^-]+-$/, "")}*-s-du*`;
+  return buildArn("sqs", location, name).replace(`:${location.region}:`, ":*:");
 }
 
 /** Lets a SpanMQ client read broker state and register its consumers through the control queue. */

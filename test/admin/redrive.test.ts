@@ -48,6 +48,22 @@ test.for<[string, Message]>([
   expect(await runRedrive([message])).toMatchObject({ redriven: 0, calls: ["release"] });
 });
 
+test.for([
+  { reason: "redelivery-limit" },
+  { reason: "redelivery-limit", subscription: "app:gone" },
+  { reason: "expired", consumer: "gone/c1" },
+])("does not publish a missing subscriber's dead letter to the others: %j", async (fields) => {
+  const value = JSON.stringify({ ...fields, why: "failed", destination: "topic://x" });
+  const letter = {
+    MessageAttributes: toAttributes({ "SpanMQ.deadLetter": { type: "String", value } }),
+  };
+  expect(await runRedrive([letter])).toMatchObject({
+    calls: ["release"],
+    failed: [{ error: expect.stringContaining("--to topic://x") }],
+  });
+  expect(await runRedrive([letter], undefined, "topic://x")).toMatchObject({ redriven: 1 });
+});
+
 test("keeps a FIFO group whose first send gets no response", async () => {
   const message = { Attributes: { ...movedFrom, MessageGroupId: "g", SequenceNumber: "1" } };
   const { calls, failed } = await runRedrive([message, message], "send");

@@ -5,6 +5,7 @@ import {
   SendMessageCommand,
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { connectAdmin } from "../../admin/index.ts";
 import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
 import { startNetwork } from "../../local/index.ts";
 
@@ -20,12 +21,17 @@ beforeAll(async () => {
   const us = {
     region,
     queues: ["browsed", "held", "ActiveMQ.DLQ"],
-    topics: ["news"],
+    topics: ["redriven", "news"],
     autoCreateDestinations: ["queue://>"],
     consumers: [{ destination: "queue://plain" }, { destination: "queue://plain.fifo" }],
     destinationPolicies: [
       { destination: "queue://>", redeliveryPolicy, visibilityTimeoutSeconds: 45 },
       { destination: "topic://>", redeliveryPolicy },
+      {
+        destination: "topic://redriven",
+        redeliveryPolicy: { maximumRedeliveries: 0 },
+        deadLetterStrategy: { sharedDeadLetterStrategy: { deadLetterQueue: "unread" } },
+      },
       { destination: "queue://grouped", messageGroups: true },
       {
         destination: "queue://auto",
@@ -114,6 +120,40 @@ describe.concurrent("on the emulators", () => {
     await client.publish("news", "headline");
     await waitFor(() => deadLetters.filter(({ text }) => text === "headline").length === 2);
     expect([...durable.counts, ...plain.counts]).toEqual([1, 2, 1, 2]);
+  });
+
+  test("a redrive reaches only the subscribers that failed", async () => {
+    const received: string[] = [];
+    function createHandler(name: string, failsOnce: boolean) {
+      return ({ destination, text, properties, deliveryCount }: ReceivedMessage) => {
+        const entry = `${name} ${destination} ${text} ${JSON.stringify(properties)} ${deliveryCount}`;
+        const fails = failsOnce && !received.includes(entry);
+        received.push(entry);
+        if (fails) throw new Error("bad order");
+      };
+    }
+    await client.subscribeDurable("redriven", "failing", createHandler("durable", true));
+    await client.subscribeDurable("redriven", "healthy", createHandler("neighbour", false));
+    await client.subscribe("redriven", createHandler("plain", true));
+    await client.ready();
+    await client.publish("redriven", "headline", { properties: { n: 1 } });
+    const admin = await connectAdmin({
+      network: "n",
+      broker: "us",
+      env: network.environmentFor(region),
+    });
+    const request = { broker: "us", queue: "unread" };
+    await waitFor(async () => {
+      const { items } = await admin.listDeadLetterQueues();
+      return items.find(({ queue }) => queue === "queue://unread")?.messages === 2;
+    });
+    expect(await admin.redrive(request)).toMatchObject({ redriven: 2, failed: [] });
+    await waitFor(() => received.length >= 5);
+    expect(received.toSorted()).toEqual(
+      ["durable", "durable", "neighbour", "plain", "plain"].map(
+        (name) => `${name} topic://redriven headline {"n":1} 1`,
+      ),
+    );
   });
 
   test.for(["plain", "plain.fifo"])("SQS limits a plain consumer of %s", async (name) => {

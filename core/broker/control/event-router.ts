@@ -41,6 +41,7 @@ export async function applyEvent(
     case "connection":
       return applyConnection(ports, broker.slice, event.state, sentAt, now);
     case "unsubscribe":
+    case "detach":
       return removeDurable(ports, event, now);
     case "expire":
       return expireConnection(ports, event.connection, now);

@@ -1,5 +1,6 @@
 import { GetQueueUrlCommand, ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { describe, expect, test } from "vitest";
+import { connectAdmin } from "../../../admin/index.ts";
 import type { Connection } from "../../../client/index.ts";
 import { eventually, longWait } from "../../support/eventually.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
@@ -9,7 +10,7 @@ const declaredConsumer = {
   clientID: "ledger",
   subscriptionName: "plain",
 };
-const { clients, connectTo } = useNetwork(twoRegions({ consumers: [declaredConsumer] }));
+const { clients, connectTo, env } = useNetwork(twoRegions({ consumers: [declaredConsumer] }));
 
 function connectAsBilling(broker: string) {
   return connectTo(broker, [], "billing");
@@ -38,6 +39,31 @@ describe("a durable subscription", () => {
     await eventually(() => texts.toSorted()).toEqual(["abroad", "here"]);
     await us.publish("prices", "now");
     await eventually(() => texts.toSorted()).toEqual(["abroad", "here", "now"]);
+  });
+
+  test("reports the copy at the broker that its subscriber left, and moves it", async () => {
+    const [us, eu] = [await connectTo("us"), await connectAsBilling("eu")];
+    const { subscriber } = await subscribe(eu, "moves", "moved");
+    await subscriber.close();
+    const bodies = ["0", "1", "2", "3", "4"];
+    for (const body of bodies) await us.publish("moves", body);
+    const admin = await connectAdmin({ network: "test", broker: "us", env: env("us") });
+    const listDurables = async () =>
+      (await admin.listDurables({ destination: "topic://moves" })).items;
+    await eventually(listDurables).toMatchObject([{ state: "offline", depth: { waiting: 5 } }]);
+
+    const problems: Error[] = [];
+    const { texts } = await subscribe(await connectTo("us", problems, "billing"), "moves", "moved");
+    expect(problems).toMatchObject([{ code: "DURABLE_LEFT_BEHIND", broker: "eu", messages: 5 }]);
+    expect(problems[0]?.message).toContain("spanmq durable move --from eu --to us billing moved");
+
+    const request = { clientID: "billing", subscriptionName: "moved", settleMs: 0 };
+    await expect(admin.moveDurable({ ...request, from: "us", to: "eu" })).rejects.toMatchObject({
+      code: "SUBSCRIPTION_IN_USE",
+    });
+    expect(await admin.moveDurable({ ...request, from: "eu", to: "us" })).toEqual({ moved: 5 });
+    await eventually(() => texts.toSorted()).toEqual(bodies);
+    expect(await listDurables()).toMatchObject([{ broker: "us" }]);
   });
 
   test("rejects a second subscriber until the first has closed", async () => {

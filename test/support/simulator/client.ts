@@ -130,7 +130,7 @@ export function createSimulatedClient(
             counter,
             consumers,
             closed,
-            ...(temporaryCount > 0 && { inbox: true }),
+            ...(temporaryCount > 0 && { inbox: true, followsInbox: true }),
           },
         },
       },
@@ -270,12 +270,15 @@ export function createSimulatedClient(
       }
       return seen;
     },
-    /** Deletes the current durable subscription with this key. */
-    unsubscribe: async (durable: DurableKey): Promise<void> => {
+    /** Deletes the current durable subscription with this key, or only detaches it. */
+    unsubscribe: async (
+      durable: DurableKey,
+      event: "unsubscribe" | "detach" = "unsubscribe",
+    ): Promise<void> => {
       const stored = await broker.stateStore.read("durable", "", getDurableId(durable));
       const madeAt = stored?.value.madeAt ?? 0;
       await broker.ports.events.send([
-        { to: broker.slice.broker, event: { event: "unsubscribe", durable, madeAt } },
+        { to: broker.slice.broker, event: { event, durable, madeAt } },
       ]);
     },
     drop: async (consumer: string): Promise<void> => {
@@ -316,7 +319,9 @@ export function createSimulatedClient(
       for (const { consumer, arn, destination } of consumers.flatMap(listQueues))
         taken.push(await receiveOne(consumer, arn, destination));
       if (temporaryCount > 0) {
-        const inbox = broker.where.queueOf({ to: "own-queue", queue: getInboxName(connection) });
+        const stored = await broker.stateStore.read("connection", "", connection);
+        const queue = getInboxName(connection, stored?.value.inboxGeneration);
+        const inbox = broker.where.queueOf({ to: "own-queue", queue });
         taken.push(await receiveOne("inbox", inbox.arn, undefined));
       }
       return taken.includes(true);

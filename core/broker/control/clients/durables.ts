@@ -170,13 +170,14 @@ function toPresenceRecords(
 
 /**
  * Deletes a durable subscription with its queue and messages, unless it is in use or was recreated
- * since the request. It is first marked as `ending`, so that no client can claim it.
+ * since the request. It is first marked as `ending`, so that no client can claim it. A `detach`
+ * event only stops it from collecting, so that its messages can be moved before it is deleted.
  *
  * Crash window: the record is deleted last, so a redelivered event repeats every step.
  */
 export async function removeDurable(
   { stateStore, resources }: DurablePorts,
-  { durable, madeAt }: Extract<ControlEvent, { event: "unsubscribe" }>,
+  { event, durable, madeAt }: Extract<ControlEvent, { event: "unsubscribe" | "detach" }>,
   now: number,
 ): Promise<EventEffects> {
   const id = getDurableId(durable);
@@ -185,16 +186,27 @@ export async function removeDurable(
   const { takenBy, ending } = stored.value;
   if (!ending && hasSubscriber(stored.value, await readLiveConsumers(stateStore, takenBy, now)))
     return { destinations: [], dropped: `it is in use by connection ${takenBy}` };
+  const marked: DurableSubscription = {
+    ...(event === "detach" && { move: "detaching" }),
+    ...stored.value,
+    ending: true,
+  };
   const revision = ending
     ? stored.revision
-    : await durableRows(stateStore).write(id, { ...stored.value, ending: true }, stored);
+    : await durableRows(stateStore).write(id, marked, stored);
   const rows = toPresenceRecords(stored.value, now);
   // A row with a different queue belongs to a new subscription with the same name.
   for (const presence of rows)
     await deletePresence(stateStore, presence, ({ ownQueue }) => ownQueue !== presence.ownQueue);
   return {
     destinations: rows.map(({ destination }) => destination),
-    afterReconcile: async () => {
+    afterReconcile: async (deferred) => {
+      if (event === "detach") {
+        // A deferred topic may still deliver to the queue.
+        if (deferred.length > 0) throw new ConflictError(`the state of ${deferred.join(", ")}`);
+        await durableRows(stateStore).write(id, { ...marked, move: "detached" }, { revision });
+        return;
+      }
       for (const queue of listQueueNames(rows)) {
         await resources.remove({ make: "own-queue", queue });
         await deleteDrainRecord(stateStore, { to: "own-queue", queue });

@@ -17,7 +17,7 @@ import { getFifoOrdering } from "./ordering.ts";
  * message is a dead letter.
  */
 export function toSendRequest(
-  { plan, message, key }: MessageDelivery,
+  { plan, message, key, consumerReport }: MessageDelivery,
   wire: WireMessage,
   { hash }: Pick<BrokerIdentity, "hash">,
   broker: BrokerRecord,
@@ -35,7 +35,8 @@ export function toSendRequest(
   const deadLetter = withDeadLetterReason(wire, {
     reason: plan.reason,
     why: plan.why,
-    subscription: plan.subscription,
+    subscription: plan.subscription ?? consumerReport?.subscription,
+    consumer: consumerReport?.consumer,
     destination: group,
   });
   return { target, wire: encodeForTarget(target, deadLetter, broker), group };

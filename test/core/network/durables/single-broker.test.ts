@@ -1,7 +1,16 @@
 import { describe, expect, test } from "vitest";
 import type { ConsumerSpec } from "../../../../core/presence/presence.ts";
-import { type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
-import { networkOf } from "../../../support/simulator/topologies.ts";
+import {
+  sendAndRun,
+  subscribeDurable,
+  unsubscribeDurable,
+} from "../../../support/simulator/durables.ts";
+import {
+  findQueuedBodies,
+  type SimulatedNetwork,
+  simulate,
+} from "../../../support/simulator/network.ts";
+import { networkOf, pair } from "../../../support/simulator/topologies.ts";
 
 const topic = "topic://TEST.FOO";
 const day = 24 * 3_600_000;
@@ -288,4 +297,24 @@ describe("a durable subscription declared in the configuration", () => {
       true,
     ]);
   });
+});
+
+test("a detached subscription keeps its messages, collects no more and admits no subscriber", async () => {
+  const net = await simulate(networkOf(pair));
+  await (await subscribeDurable(net, "a", "topic://news")).close();
+  await sendAndRun(net, "a", "topic://news", ["before"]);
+  await net.connect("a").unsubscribe({ ...durable, clientID: "client-a" }, "detach");
+  await net.run();
+  await sendAndRun(net, "a", "topic://news", ["after"]);
+  await sendAndRun(net, "b", "topic://news", ["after"]);
+  const late = net.connect("a");
+  late.pause();
+  await late.consume("topic://news", { durable: { ...durable, clientID: "client-a" } });
+  await net.run(20 * 60_000);
+  expect(JSON.stringify([...net.rows("a").values()])).toContain("is being moved");
+  expect([findQueuedBodies(net, "before").length, findQueuedBodies(net, "after")]).toEqual([1, []]);
+  await late.close();
+  await net.run();
+  await unsubscribeDurable(net, "a");
+  expect(findQueuedBodies(net, "before")).toEqual([]);
 });

@@ -1,0 +1,69 @@
+import { splitComposite } from "../../core/destination/composite.ts";
+import { type Destination, toDestination } from "../../core/destination/destination.ts";
+import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { compileFilter } from "../../core/destination/filter.ts";
+import { readReason } from "../../core/message/dead-letter.ts";
+import { buildClientPresence } from "../../core/presence/consumers.ts";
+import { readConnections, readDurables } from "../destinations/consumers.ts";
+import type { ScannedRecord } from "../messages/scan.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+
+/** A durable subscription or an open non-durable subscriber, named as a dead letter names it. */
+export interface Subscriber {
+  readonly subscription?: string;
+  readonly consumer?: string;
+  readonly destination: string;
+  readonly arn: string;
+}
+
+export async function readSubscribers(broker: AdminBroker): Promise<readonly Subscriber[]> {
+  const connections = await readConnections(broker);
+  const subscribers: Subscriber[] = [];
+  for (const durable of await readDurables(broker, connections)) {
+    const { destination, queue, state } = durable;
+    if (queue && state !== "removing")
+      subscribers.push({
+        subscription: formatSubscriptionName(durable),
+        destination,
+        arn: queue.arn,
+      });
+  }
+  // Only the queue names are needed, so the lease time (0) does not matter.
+  const presences = connections.flatMap((connection) => buildClientPresence(connection, 0));
+  for (const { holder: consumer, destination, ownQueue: queue, durable } of presences) {
+    if (durable || queue === undefined) continue;
+    const { arn } = broker.addresses.queueOf({ to: "own-queue", queue });
+    subscribers.push({ consumer, destination, arn });
+  }
+  return subscribers;
+}
+
+/** Whether one subscriber gave up on a topic message. The topic's others have their own copies. */
+export function isFromSubscriber(
+  record: ScannedRecord,
+  destination: Destination | undefined,
+  reason: string,
+): boolean {
+  if (destination?.kind !== "topic" || record.sourceArn) return false;
+  const { subscription, consumer } = readReason(record.attributes) ?? {};
+  return reason === "redelivery-limit" || (subscription ?? consumer) !== undefined;
+}
+
+/** Returns the queue of the subscriber that a dead letter names, if it still takes the topic. */
+export function findSubscriberArn(
+  subscribers: readonly Subscriber[],
+  record: ScannedRecord,
+  topic: Destination,
+): string | undefined {
+  const { subscription, consumer } = readReason(record.attributes) ?? {};
+  const [match, another] = subscribers.filter(
+    (subscriber) =>
+      subscriber.subscription === subscription &&
+      subscriber.consumer === consumer &&
+      splitComposite(toDestination(subscriber.destination)).some((part) =>
+        compileFilter(part)(topic),
+      ),
+  );
+  // A colon in a client id can give two subscriptions the same name.
+  return another && another.arn !== match?.arn ? undefined : match?.arn;
+}

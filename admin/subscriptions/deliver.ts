@@ -1,0 +1,32 @@
+import { sha256 } from "../../aws/crypto/keys.ts";
+import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { sendToQueue } from "../../aws/shared/send.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
+import { getMessageGroup } from "../../core/message/group.ts";
+import type { Message } from "../../core/message/message.ts";
+import { findTopic } from "../messages/decode.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { describeSendFailure } from "../shared/queues.ts";
+import { encodeNotification } from "./notification.ts";
+
+/**
+ * Sends a topic message to the queue of one subscription, so that no other subscriber gets it.
+ * Returns the problem, or undefined if the queue accepted it.
+ */
+export async function deliverToSubscription(
+  broker: AdminBroker,
+  queue: QueueEndpoint,
+  message: Message,
+): Promise<string | undefined> {
+  const { arn } = broker.addresses.topicOf(message.destination);
+  if (!findTopic(broker, arn)) return "its topic's name is too long for a subscriber to recognise";
+  if (Number.isNaN(new Date(message.timestamp).getTime())) return "its timestamp is not a date";
+  const order = {
+    group: getMessageGroup(message, sha256),
+    deduplicationId: sha256(`resent|${arn}|${message.id}`),
+  };
+  const [result] = await sendToQueue(broker.sqs, queue.url, [
+    { wire: encodeNotification(message, arn), ...(isFifoName(queue.arn) && { order }) },
+  ]);
+  return describeSendFailure(queue.arn, result);
+}

@@ -1,0 +1,247 @@
+import { sha256 } from "../../aws/crypto/keys.ts";
+import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { createEventSender } from "../../aws/sqs/events.ts";
+import { removeDurable, toDurableKey } from "../../client/consumer/durable.ts";
+import { waitUntilReady } from "../../client/consumer/ready.ts";
+import { SpanMqError } from "../../client/shared/errors.ts";
+import { waitUntil } from "../../client/shared/waiting.ts";
+import { findReadinessBlockers } from "../../core/broker/control/clients/readiness.ts";
+import { durableRows } from "../../core/broker/state/rows.ts";
+import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import { toDestination } from "../../core/destination/destination.ts";
+import { type DurableKey, getDurableId } from "../../core/destination/durable-queue.ts";
+import { groupBy } from "../../core/group-by.ts";
+import { readHeaderDestination } from "../../core/message/decode/decode.ts";
+import type { EventSender } from "../../core/ports/control.ts";
+import {
+  type DurableSubscription,
+  getSubscriptionQueue,
+  hasSubscriber,
+} from "../../core/presence/durable.ts";
+import { readConnections } from "../destinations/consumers.ts";
+import { decodeMessage } from "../messages/decode.ts";
+import { QueueScan, type ScannedRecord } from "../messages/scan.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import { countMessages } from "../shared/queues.ts";
+import type { MoveDurableRequest, MoveDurableResult } from "../types/durables.ts";
+import { deliverToSubscription } from "./deliver.ts";
+
+/** A durable subscription at one broker. */
+interface End {
+  readonly broker: AdminBroker;
+  readonly subscription: DurableSubscription;
+  readonly queue: QueueEndpoint;
+  readonly isOnline: boolean;
+  readonly label: string;
+}
+
+const detachTimeoutMs = 60_000;
+/** Deliveries that began before the detachment can still arrive, and SQS's counts lag as long. */
+const defaultSettleMs = 60_000;
+/** How long hidden messages may delay the end of a move. A killed move hides some for a minute. */
+const hiddenTimeoutMs = 90_000;
+
+/**
+ * Moves a durable subscription's messages to the subscription of the same name at another broker,
+ * and deletes it. The source first stops collecting, and is deleted only once it is empty.
+ *
+ * Crash window: the source stays detached with its remaining messages, and a second call continues.
+ * It may repeat up to ten messages.
+ */
+export async function moveDurable(
+  network: AdminNetwork,
+  request: MoveDurableRequest,
+): Promise<MoveDurableResult> {
+  const key = toDurableKey(request.clientID, request.subscriptionName);
+  const { settleMs = defaultSettleMs } = request;
+  if (request.from === request.to) throw invalidArgument("from and to must be different brokers");
+  if (!(settleMs >= 0)) throw invalidArgument(`settleMs ${settleMs} must be 0 or more`);
+  const source = await readEnd(await network.open(request.from), key, "check the names");
+  const target = await readEnd(await network.open(request.to), key, "subscribe there first");
+  checkEnds(source, target);
+  await waitForRoutes(target, request.signal);
+  await detach(source, request.signal);
+  const moved = await drain(source, target, { ...request, settleMs });
+  await removeDurable({ ...source.broker, events: createEvents(source.broker) }, key);
+  return { moved };
+}
+
+async function readEnd(broker: AdminBroker, key: DurableKey, remedy: string): Promise<End> {
+  const name = `durable subscription ${key.subscriptionName} of client ${key.clientID}`;
+  const subscription = (await durableRows(broker.stateStore).read(getDurableId(key)))?.value;
+  if (!subscription)
+    throw new SpanMqError(
+      `no client has created ${name} at broker ${broker.config.broker}: ${remedy}`,
+      {
+        code: "SUBSCRIPTION_NOT_FOUND",
+      },
+    );
+  const holder = (await readConnections(broker)).find(
+    ({ connection }) => connection === subscription.takenBy,
+  );
+  return {
+    broker,
+    subscription,
+    queue: broker.addresses.queueOf({
+      to: "own-queue",
+      queue: getSubscriptionQueue(subscription.consumer),
+    }),
+    isOnline: !subscription.ending && hasSubscriber(subscription, holder?.consumers ?? []),
+    label: `${name} at broker ${broker.config.broker}`,
+  };
+}
+
+function checkEnds(source: End, target: End): void {
+  if (source.isOnline)
+    throw new SpanMqError(`${source.label} is in use: close its subscriber first`, {
+      code: "SUBSCRIPTION_IN_USE",
+    });
+  if (target.subscription.ending)
+    throw new SpanMqError(`${target.label} is being removed: subscribe there again first`, {
+      code: "SUBSCRIPTION_NOT_FOUND",
+    });
+  // The target's subscriber would discard the messages that its own selector does not match.
+  const [from, to] = [source.subscription.consumer, target.subscription.consumer];
+  if (from.destination !== to.destination || from.selector !== to.selector)
+    throw invalidArgument(
+      `${source.label} has another topic or selector than the target: drain it with a ` +
+        "subscriber there, and unsubscribe",
+    );
+}
+
+/** A new target must receive every message before the source stops doing so. */
+async function waitForRoutes(
+  { broker, subscription, isOnline }: End,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (!isOnline) return;
+  await waitUntilReady(
+    async () => {
+      const blockers = await findReadinessBlockers(
+        broker.stateStore,
+        sha256,
+        subscription.takenBy,
+        0,
+        Date.now(),
+      );
+      return blockers.map((blocker) => `${blocker.destination} ${blocker.for}`.trim());
+    },
+    { ...(signal && { signal }) },
+  );
+}
+
+async function detach(
+  { broker, subscription, label }: End,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const {
+    consumer: { durable },
+    madeAt,
+  } = subscription;
+  await createEvents(broker).send([
+    { to: broker.config.broker, event: { event: "detach", durable, madeAt } },
+  ]);
+  await waitUntil(
+    async (elapsedMs) => {
+      const stored = await durableRows(broker.stateStore).read(getDurableId(durable));
+      if (stored?.value.madeAt === madeAt && stored.value.move === "detached") return true;
+      if (elapsedMs < detachTimeoutMs) return false;
+      throw new SpanMqError(
+        `${label} did not stop collecting within a minute, so nothing was moved: check that no ` +
+          "subscriber uses it, and that the broker is deployed with this version of SpanMQ",
+        { code: "TIMEOUT" },
+      );
+    },
+    [signal],
+  );
+}
+
+/** Returns how many messages it moved, once the source is empty and nothing more can arrive. */
+async function drain(
+  source: End,
+  target: End,
+  { settleMs, signal, onProgress }: MoveDurableRequest & { readonly settleMs: number },
+): Promise<number> {
+  let moved = 0;
+  let hiddenSince: number | undefined;
+  await waitUntil(
+    async (elapsedMs) => {
+      const scan = new QueueScan(source.broker.sqs, source.queue.url);
+      for await (const records of scan.readBatches(Number.POSITIVE_INFINITY, signal)) {
+        await moveBatch(source, target, scan, records);
+        moved += records.length;
+        hiddenSince = undefined;
+        onProgress?.({ moved });
+      }
+      if (elapsedMs < settleMs || !scan.reachedEnd) return false;
+      const remaining = await countMessages(source.broker, [source.queue]);
+      if (remaining === 0) return true;
+      hiddenSince ??= Date.now();
+      if (Date.now() - hiddenSince < hiddenTimeoutMs) return false;
+      throw unfinished(source, `${remaining} messages are hidden until their redelivery is due`);
+    },
+    [signal],
+  );
+  return moved;
+}
+
+/** Deletes the messages that the target accepted, and throws if any other remains. */
+async function moveBatch(
+  source: End,
+  target: End,
+  scan: QueueScan,
+  records: readonly ScannedRecord[],
+): Promise<void> {
+  const sent: ScannedRecord[] = [];
+  const problems: string[] = [];
+  const groups = groupBy(records, ({ group, id }) => group ?? id);
+  await Promise.all(
+    [...groups.values()].map(async (group) => {
+      for (const record of group) {
+        const problem = await sendCopy(source, target, record);
+        if (problem === undefined) {
+          sent.push(record);
+          continue;
+        }
+        problems.push(`message ${record.id} was not moved, because ${problem}`);
+        return;
+      }
+    }),
+  );
+  if ((await scan.delete(sent)).length > 0)
+    problems.push("moved messages were not deleted, so they will be moved again");
+  if (problems[0]) throw unfinished(source, problems[0]);
+}
+
+async function sendCopy(
+  source: End,
+  target: End,
+  record: ScannedRecord,
+): Promise<string | undefined> {
+  const topic =
+    readHeaderDestination(record) ?? toDestination(source.subscription.consumer.destination);
+  const message = decodeMessage(source.broker, record, topic);
+  if (!message) return "it cannot be decoded";
+  // The target may have received the message too. With the same id, `once` skips the second copy.
+  return deliverToSubscription(target.broker, target.queue, {
+    ...message,
+    id: getDeduplicationId(message),
+  });
+}
+
+function createEvents({ addresses, sqs }: AdminBroker): EventSender {
+  return createEventSender({ addressResolver: async () => addresses, sqs, peerSqs: () => sqs });
+}
+
+function unfinished({ label }: End, reason: string): SpanMqError {
+  return new SpanMqError(
+    `${label} has stopped collecting, and keeps its remaining messages: ${reason}. ` +
+      "Run the move again",
+    { code: "MOVE_FAILED" },
+  );
+}
+
+function invalidArgument(text: string): SpanMqError {
+  return new SpanMqError(text, { code: "INVALID_ARGUMENT" });
+}

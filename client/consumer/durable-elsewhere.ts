@@ -1,0 +1,67 @@
+import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { getQueueEndpoint, type QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { createSqsClients } from "../../aws/shared/clients.ts";
+import type { AwsSetup } from "../../aws/shared/setup.ts";
+import { getBrokerAddresses } from "../../core/destination/addresses.ts";
+import { type DurableConsumer, getSubscriptionQueue } from "../../core/presence/durable.ts";
+import { resolveAwsSetup } from "../shared/aws-config.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+
+/** An unreachable region must not delay a subscriber for long. */
+const lookupTimeoutMs = 3_000;
+
+/**
+ * Reports each other broker that holds the same durable subscription, which collects messages there
+ * until it is removed. A failover connection keeps such copies on purpose, and reports them itself.
+ * Never rejects: `spanmq status` shows a subscription that this lookup cannot reach.
+ */
+export async function reportDurableElsewhere(
+  { config, awsOptions, onProblem }: ConnectionContext,
+  consumer: DurableConsumer,
+): Promise<void> {
+  if (!awsOptions) return;
+  const { clientID, subscriptionName } = consumer.durable;
+  const setup = resolveAwsSetup(awsOptions);
+  const others = config.brokers.filter(({ id }) => id !== config.broker);
+  const lookups = others.map(async (location) => {
+    const broker = location.id;
+    const addresses = getBrokerAddresses(config.network, location, sha256);
+    const queue = getQueueEndpoint(
+      addresses,
+      addresses.clientQueue(getSubscriptionQueue(consumer)),
+    );
+    const messages = await countMessages(await setup, queue);
+    const text =
+      `broker ${broker} also holds durable subscription ${subscriptionName} of client ${clientID}, ` +
+      `with about ${messages} messages, and keeps collecting. Unless a subscriber uses it there, ` +
+      `move it here with: spanmq durable move --from ${broker} --to ${config.broker} ` +
+      [clientID, subscriptionName].map(quoteForShell).join(" ");
+    const problem = new SpanMqError(text, { code: "DURABLE_LEFT_BEHIND" });
+    onProblem(Object.assign(problem, { broker, subscriptionName, messages }));
+  });
+  await Promise.allSettled([setup, ...lookups]);
+}
+
+/** Rejects if the queue does not exist. */
+async function countMessages(setup: AwsSetup, { url, region }: QueueEndpoint): Promise<number> {
+  const AttributeNames = [
+    "ApproximateNumberOfMessages",
+    "ApproximateNumberOfMessagesNotVisible",
+  ] as const;
+  const sqs = createSqsClients(setup)(region);
+  try {
+    const { Attributes = {} } = await sqs.send(
+      new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: [...AttributeNames] }),
+      { abortSignal: AbortSignal.timeout(lookupTimeoutMs) },
+    );
+    return AttributeNames.reduce((sum, name) => sum + Number(Attributes[name] ?? 0), 0);
+  } finally {
+    sqs.destroy();
+  }
+}
+
+function quoteForShell(text: string): string {
+  return /^[\w.:-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

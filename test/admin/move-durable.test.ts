@@ -1,0 +1,111 @@
+import { expect, test } from "vitest";
+import { moveDurable } from "../../admin/subscriptions/move.ts";
+import { encodeNotification } from "../../admin/subscriptions/notification.ts";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { durableRows } from "../../core/broker/state/rows.ts";
+import { connectionId } from "../../core/ids.ts";
+import { decodeConsumed } from "../../core/message/decode/decode.ts";
+import { aMessage } from "../support/a-message.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
+
+const input = { network: "n", brokers: { a: { region }, b: { region } } };
+const durable = { clientID: "app", subscriptionName: "audit" };
+const topic = { kind: "topic", name: "news.fifo" } as const;
+const original = aMessage({
+  destination: topic,
+  groupId: "g",
+  body: { type: "bytes", bytes: new Uint8Array([0, 255]) },
+  properties: { n: { type: "long", value: "7" } },
+  timestamp: 1_000,
+  expiration: 9_000,
+});
+
+interface Request {
+  readonly QueueUrl: string;
+  readonly WaitTimeSeconds?: number;
+  readonly Entries?: readonly {
+    MessageBody?: string;
+    ReceiptHandle?: string;
+    VisibilityTimeout?: number;
+  }[];
+}
+
+/** Moves three messages of one group from b to a. A stub plays the control function of b. */
+async function runMove({ rejects = "", selector = "" } = {}) {
+  const steps: string[] = [];
+  const bodies: string[] = [];
+  async function respond({ QueueUrl, WaitTimeSeconds, Entries }: Request): Promise<unknown> {
+    const [entry] = Entries ?? [];
+    if (!entry) return WaitTimeSeconds ? { Messages: waiting.splice(0) } : {};
+    const { event, MessageId } = JSON.parse(entry.MessageBody ?? "{}");
+    if (QueueUrl.endsWith("control")) await control(event);
+    else if (MessageId === rejects)
+      return { Failed: [{ Id: "0", Code: "AccessDenied", SenderFault: true }] };
+    else if (MessageId) {
+      steps.push(`send ${MessageId}`);
+      bodies.push(entry.MessageBody ?? "");
+    } else {
+      const action = entry.VisibilityTimeout === 0 ? "release" : "delete";
+      steps.push(`${action} ${Entries?.map(({ ReceiptHandle }) => ReceiptHandle)}`);
+    }
+    return { Successful: Entries };
+  }
+  const [a, b] = [createFakeBroker(input, "a", respond), createFakeBroker(input, "b", respond)];
+  const consumer = { id: "c1", destination: "topic://news.fifo", priority: 0, durable };
+  const row = { consumer, takenBy: connectionId("gone"), madeAt: 1 };
+  const filtered = { ...row, consumer: { ...consumer, ...(selector && { selector }) } };
+  await durableRows(a.stateStore).write("app.audit", filtered, undefined);
+  await durableRows(b.stateStore).write("app.audit", row, undefined);
+  async function control(event: string): Promise<void> {
+    steps.push(event);
+    const rows = durableRows(b.stateStore);
+    const detached = { ...row, ending: true, move: "detached" } as const;
+    await rows.tryWrite(
+      "app.audit",
+      event === "detach" ? detached : undefined,
+      await rows.read("app.audit"),
+    );
+  }
+  const waiting = ["m0", "m1", "m2"].map((id) => ({
+    MessageId: id,
+    ReceiptHandle: id,
+    Body: encodeNotification({ ...original, id }, b.addresses.topicOf(topic).arn).body,
+    Attributes: { MessageGroupId: "g", SequenceNumber: "1" },
+  }));
+  const request = { ...durable, from: "b", to: "a", settleMs: 0 };
+  const result = await moveDurable(toNetwork([a, b]), request).catch((error) => error);
+  return { result, steps, bodies, targetArn: a.addresses.topicOf(topic).arn };
+}
+
+test("detaches the source, moves a group whole and in order, and deletes the source last", async () => {
+  const { result, steps, bodies, targetArn } = await runMove();
+  expect(result).toEqual({ moved: 3 });
+  expect(steps).toEqual([
+    "detach",
+    "send m0",
+    "send m1",
+    "send m2",
+    "delete m0,m1,m2",
+    "unsubscribe",
+  ]);
+  const arrival = decodeConsumed(
+    { ref: "r", id: "r", body: bodies[0] ?? "", attributes: {}, sentAt: 5_000, receiveCount: 1 },
+    {
+      hash: sha256,
+      verify: () => "invalid",
+      topicOf: (arn: string) => arn === targetArn && topic,
+    } as never,
+  );
+  expect(arrival).toMatchObject({ message: { ...original, id: "m0" } });
+});
+
+test("keeps the source and the rest of the group if the target rejects a message", async () => {
+  const { result, steps } = await runMove({ rejects: "m1" });
+  expect(result).toMatchObject({ code: "MOVE_FAILED", message: expect.stringContaining("m1") });
+  expect(steps).toEqual(["detach", "send m0", "delete m0", "release m1,m2"]);
+});
+
+test("changes nothing if the target's selector would discard messages", async () => {
+  const { result, steps } = await runMove({ selector: "n > 7" });
+  expect([result.code, steps]).toEqual(["INVALID_ARGUMENT", []]);
+});
