@@ -22,6 +22,7 @@ import { isInterrupted } from "../../core/link/reported-state.ts";
 import { isLive, isSubscribed } from "../../core/presence/connection.ts";
 import { buildDeclaredPresence } from "../../core/presence/consumers.ts";
 import type { ConnectionRecord, PresenceRecord } from "../../core/presence/presence.ts";
+import type { SubscriptionTarget } from "../../core/routing/plan.ts";
 import { readConnections, readConsumers } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -48,6 +49,9 @@ export async function readFacts(
   for (const group of virtual ? computeVirtualDemand(config.broker, virtual.consumers, now) : [])
     consumers.push({ destination, group });
 
+  const findError = (matches: (target: SubscriptionTarget) => boolean): string | undefined =>
+    snapshot.subscriptions.find(({ value }) => value.failure && matches(value.target))?.value
+      .failure?.error;
   const lane = { fifo: isFifo(destination) };
   const sources = listLinkSources(snapshot, "all");
   const links = new Map<LinkId, LinkFacts>();
@@ -59,13 +63,20 @@ export async function readFacts(
       listOpenBreakers(record, lane).includes(connector.link);
     links.set(connector.link, {
       opensSince: sources[index]?.opensSince,
+      subscriptionError: link?.missingSubscriptions?.includes(snapshot.key)
+        ? findError(
+            (target) =>
+              target.to === "feed" || (target.to === "link" && target.link === connector.link),
+          )
+        : undefined,
       ...((stopped || isFailing) && { outage: stopped ? "stopped" : "failing" }),
     });
   }
   const view = snapshot.view?.value;
   const depth = view && (await readDepth(broker, destination));
   const handlerErrors = connections.flatMap((each) => listHandlerErrors(each, destination));
-  return { config, consumers, links, names, view, depth, handlerErrors };
+  const subscriberError = findError((target) => target.to === "own-queue");
+  return { config, consumers, links, names, view, depth, handlerErrors, subscriberError };
 }
 
 function listHandlerErrors(

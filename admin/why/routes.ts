@@ -19,6 +19,11 @@ import type { BrokerId } from "../../core/ids.ts";
 import { countHopsBetween } from "../../core/routing/hops.ts";
 import type { FlowExplanation, FlowRoute } from "../types/why.ts";
 import { explainBroker, explainPendingRoute, explainRanking } from "./brokers.ts";
+import {
+  explainClientSubscription,
+  explainLinkSubscription,
+  explainPlainSubscriber,
+} from "./subscriptions.ts";
 
 export interface RouteQuestion extends FlowQuestion {
   readonly basis: FlowExplanation["basis"];
@@ -69,7 +74,12 @@ function explainRoute(question: RouteQuestion, to: BrokerId, paths: readonly Pat
     return toRoute(to, [], [createBlocker("no-link", from, message, fix)]);
   }
   const { path } = best;
-  const causes = [...best.causes, ...explainReceivers(question, to, path)];
+  const causes = [
+    ...best.causes,
+    ...explainReceivers(question, to, path),
+    ...explainClientSubscription(question, to),
+    ...explainPlainSubscriber(question, to),
+  ];
   if (countBlockers(causes) === 0)
     causes.push(...explainPendingRoute(question, to), ...explainStranded(question, path));
   return toRoute(to, [from, ...path.map((hop) => hop.to)], causes);
@@ -90,6 +100,7 @@ function explainPath(question: RouteQuestion, to: BrokerId, path: Path): FlowCau
   return withoutRepeats([
     ...explainDemand(question, path, consumers),
     ...forwarding,
+    ...path.flatMap((hop) => explainLinkSubscription(question, hop)),
     ...stops
       .flatMap((broker) => explainBroker(question, broker))
       .filter(({ code }) => !(isFiltered && code === "not-creatable")),

@@ -16,6 +16,8 @@ export type FlowCauseCode =
   | "no-consumer"
   | "handler-failing"
   | "undeclared-poller"
+  | "undiscovered-subscriber"
+  | "subscription-failed"
   | "similar-name"
   | "not-creatable"
   | "destination-removed"

@@ -27,6 +27,8 @@ export interface BrokerFacts {
   readonly names?: ReadonlyMap<DestinationKey, boolean>;
   /** The errors of handlers that keep failing on the destination's messages. */
   readonly handlerErrors?: readonly string[];
+  /** Why a client has no SNS subscription to the topic. */
+  readonly subscriberError?: string | undefined;
   readonly depth?: { readonly waiting: number; readonly inFlight: number } | undefined;
 }
 
@@ -40,6 +42,8 @@ export interface ConsumerFacts {
 
 export interface LinkFacts {
   readonly outage?: "stopped" | "failing" | undefined;
+  /** Why the link has no SNS subscription to the topic. */
+  readonly subscriptionError?: string | undefined;
   /** Durable subscriptions that went offline before this time attract no messages. */
   readonly opensSince?: number | undefined;
 }

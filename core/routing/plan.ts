@@ -39,7 +39,7 @@ export type Subscriber = Extract<Target, { readonly to: "own-queue" | "link" }>;
 export type SubscriptionTarget =
   | Subscriber
   /** The queue from which the broker makes the deliveries that SNS cannot make. */
-  | { readonly to: "feed" };
+  | { readonly to: "feed"; readonly isTopicFeed?: true };
 
 /**
  * A queue whose waiting messages the broker can scan (drain). A backlog is rerouted, and an
@@ -61,6 +61,7 @@ export type PublishReason =
   | "fifo"
   | "virtual-destination"
   | "native-subscriber"
+  | "declared-topic"
   | "link-not-started"
   | "too-many-subscribers"
   | "breaker-open";

@@ -93,6 +93,8 @@ export function routeAroundOpenBreakers(
  *
  * @param openBreakers The links with an open circuit breaker. Pass this only for a message from
  * another broker. Without it, the message is always published to SNS instead of sent directly.
+ * @param isDeclared The broker declares the topic. It is then always published, because it may have
+ * a plain subscription that the broker has not listed yet.
  */
 export function routeTopic(
   message: Message,
@@ -100,6 +102,7 @@ export function routeTopic(
   connectors: readonly NetworkConnector[],
   now: number,
   openBreakers?: readonly LinkId[],
+  isDeclared = false,
 ): Plan {
   const { destination, localSubscribers } = view;
   // A new topic's SNS subscriptions may not be active yet, so a publish could be lost.
@@ -108,6 +111,10 @@ export function routeTopic(
     // Dispatch makes the copies from the feed queue, which only a publish reaches.
     const target = { to: "topic", destination } as const;
     return { plan: "hand-over", target, destination, reason: "virtual-destination" };
+  }
+  if (isDeclared) {
+    const target = { to: "topic", destination } as const;
+    return { plan: "hand-over", target, destination, reason: "declared-topic" };
   }
   const eligible = view.candidates.filter(
     (candidate) =>

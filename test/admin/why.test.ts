@@ -76,6 +76,46 @@ it.each([
   expect(listCodes(await ask(net, { destination: working }))).toEqual([]);
 });
 
+describe("why, for a topic", () => {
+  const destination = "topic://t";
+  const broker = { topics: ["t"] };
+
+  it.each([
+    { rule: "warns if it is undeclared", b: {}, options: {}, isWarned: true },
+    {
+      rule: "warns if only some messages cross",
+      b: broker,
+      options: { selector: "x = 1" },
+      isWarned: true,
+    },
+    { rule: "warns if nothing crosses yet", b: broker, isWarned: true },
+    { rule: "is silent if it is declared and crosses", b: broker, options: {}, isWarned: false },
+  ])("$rule, about new plain subscriptions", async ({ b, options, isWarned }) => {
+    const net = await simulate(networkOf(pair, {}, { brokers: { a: broker, b } }));
+    if (options) await consume(net, "b", destination, options);
+    const notes = listCodes(await ask(net, { destination, to: "b" }), false);
+    expect(notes.includes("undiscovered-subscriber")).toBe(isWarned);
+  });
+
+  it("names the error of a link's or a client's failed subscription", async () => {
+    const net = await simulate(networkOf(pair, {}, { brokers: { a: broker, b: broker } }));
+    vi.spyOn(net.cloud.topics, "subscribe").mockImplementation(() => {
+      throw new Error("denied");
+    });
+    await consume(net, "b", destination);
+    const cause = { code: "subscription-failed", message: expect.stringContaining("denied") };
+    expect((await ask(net, { destination })).routes).toMatchObject([
+      {
+        flows: false,
+        causes: [
+          { ...cause, link: expect.any(String) },
+          { ...cause, broker: "b" },
+        ],
+      },
+    ]);
+  });
+});
+
 describe("why, when the route works", () => {
   it.each([queue, "queue://orders.>"])("notes a failing handler of %s", async (consumed) => {
     const net = await simulate(networkOf(pair, {}, declared));
@@ -187,7 +227,7 @@ describe("why on a running network", () => {
   it.each([queue, "topic://prices"])("tests a selector on %s", async (destination) => {
     const net = await simulate(networkOf(pair));
     await consume(net, "b", destination, { selector: "amount > 5" });
-    expect(listCodes(await ask(net, { destination }), false)).toEqual(["selector"]);
+    expect(listCodes(await ask(net, { destination }), false)).toContain("selector");
     expect(listCodes(await ask(net, { destination, properties: { amount: "9" } }))).toEqual([
       "selector",
     ]);

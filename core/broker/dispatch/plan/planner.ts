@@ -207,7 +207,11 @@ function routeMessage(context: PlanningContext, routable: RoutableMessage): Rout
   // must know which links have failed. A local producer's message always goes through SNS.
   const openBreakers =
     inboundConnector && listOpenBreakers(context.openBreakers, { fifo: isFifo(destination) });
-  return { route: "plan", plan: routeTopic(message, view, connectors, now, openBreakers) };
+  const isDeclared = config.topics.includes(destination.name);
+  return {
+    route: "plan",
+    plan: routeTopic(message, view, connectors, now, openBreakers, isDeclared),
+  };
 }
 
 /** Narrows a queue's candidates by their selectors, and then to the exclusive consumer, if any. */

@@ -60,7 +60,8 @@ async function runHistory(
     networkOf(
       ways,
       { networkTTL: 2 },
-      { brokers: Object.fromEntries(ids.map((id) => [id, { topics: ["TEST.FOO"] }])) },
+      // A broker that declares the topic never delivers it directly.
+      { brokers: { a: { topics: ["TEST.FOO"] } } },
     ),
   );
   const last = await subscribe(net, ids.at(-1) ?? "", "own", 0);

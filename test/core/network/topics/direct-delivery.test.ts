@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { brokerId } from "../../../../core/ids.ts";
 import type { SendRequest, SendResult } from "../../../../core/ports/send.ts";
 import { nativeSubscriber } from "../../../support/simulator/native.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
@@ -12,12 +13,18 @@ function declareTopicOn(ids: string) {
   return Object.fromEntries(ids.split("").map((id) => [id, { topics: ["TEST.FOO"] }]));
 }
 
-function createPair() {
-  return simulate(networkOf(pair, {}, { brokers: declareTopicOn("ab") }));
+/** Broker b creates the topic on first use, because a declared topic is always published. */
+async function createPair() {
+  const net = await simulate(networkOf(pair, {}, { brokers: declareTopicOn("a") }));
+  await net
+    .broker("b")
+    .ports.events.send([{ to: brokerId("b"), event: { event: "create", destination: topic } }]);
+  await net.run();
+  return net;
 }
 
 function createChain() {
-  return simulate(networkOf(chain(3), { networkTTL: 2 }, { brokers: declareTopicOn("abc") }));
+  return simulate(networkOf(chain(3), { networkTTL: 2 }, { brokers: declareTopicOn("a") }));
 }
 
 async function subscriberAt(net: SimulatedNetwork, at: string) {
