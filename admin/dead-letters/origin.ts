@@ -1,3 +1,4 @@
+import { hasTopicFeed } from "../../core/config/feeds.ts";
 import { getBridgeInputQueue, isPolled } from "../../core/config/jms-bridge.ts";
 import {
   type Destination,
@@ -99,7 +100,10 @@ function findSystemSource(
   // SNS adds no reason to a message that it could not deliver.
   const publisher = source === undefined ? findPublisher(broker, record)?.owner : undefined;
   if (source === "control") return own.queueArn(own.controlQueue);
-  if (source === "feed" || publisher === config.broker) return own.queueArn(own.feedQueue(fifo));
+  if (source === "feed" || publisher === config.broker) {
+    const isTopicFeed = destination !== undefined && hasTopicFeed(config, destination);
+    return own.queueArn(isTopicFeed ? own.topicFeedQueue(destination.name) : own.feedQueue(fifo));
+  }
   if (source?.startsWith("bridge ")) return findBridgeSource(broker, source);
   if (source?.startsWith("inbound ") || publisher !== undefined) {
     const connector = config.connectors.find(

@@ -65,7 +65,12 @@ function serializeParts({ brokers, connectors }: BrokerConfig): Map<string, stri
 }
 
 function getOwnSettings(config: BrokerConfig): Readonly<Record<string, unknown>> {
-  const { brokers: _brokers, connectors: _connectors, ...settings } = config;
+  const {
+    brokers: _brokers,
+    connectors: _connectors,
+    hasTopicFeeds: _derived,
+    ...settings
+  } = config;
   return { ...settings, existing: getOwnExisting(config).existing ?? [] };
 }
 

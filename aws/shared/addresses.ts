@@ -4,6 +4,7 @@ import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import { findExisting } from "../../core/destination/existing.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import { buildQueueUrl } from "../../core/destination/location.ts";
 import { type BrokerId, getConnectorName, type LinkId } from "../../core/ids.ts";
 import type { Hash } from "../../core/message/message.ts";
@@ -50,7 +51,8 @@ export interface AddressResolver {
   isManagedSubscriber(queueArn: string): boolean;
 }
 
-export type AddressConfig = Pick<BrokerConfig, "network" | "broker" | "brokers" | "connectors">;
+export type AddressConfig = Pick<BrokerConfig, "network" | "broker" | "brokers" | "connectors"> &
+  Partial<Pick<BrokerConfig, "topics">>;
 
 export function createAddressResolver(config: AddressConfig, hash: Hash): AddressResolver {
   const brokers = new Map(
@@ -81,7 +83,10 @@ export function createAddressResolver(config: AddressConfig, hash: Hash): Addres
   // An empty name gives the prefix that all client queues share.
   const clientQueueArnPrefix = own.queueArn(own.clientQueue(""));
   const linkArns = new Set(listOutgoingConnectors(config).map(({ link }) => inbound(link)?.arn));
-  const feedArns = [false, true].map((fifo) => own.queueArn(own.feedQueue(fifo)));
+  const feedArns = [
+    ...[false, true].map(own.feedQueue),
+    ...(config.topics ?? []).filter(isFifoName).map(own.topicFeedQueue),
+  ].map(own.queueArn);
 
   const resolver: AddressResolver = {
     own,

@@ -155,10 +155,13 @@ function resolveQueues(
 ): SubscriptionQueues {
   if (target.to === "own-queue") return { endpoint: addresses.queueOf(target) };
   if (target.to === "feed") {
-    const { feedQueue, deadLettersFifoQueue, deadLettersQueue } = addresses.own;
+    const { feedQueue, topicFeedQueue, deadLettersFifoQueue, deadLettersQueue } = addresses.own;
     const fifo = isFifo(topic);
     return {
-      endpoint: getQueueEndpoint(addresses.own, feedQueue(fifo)),
+      endpoint: getQueueEndpoint(
+        addresses.own,
+        target.isTopicFeed ? topicFeedQueue(topic.name) : feedQueue(fifo),
+      ),
       deadLetterQueue: getQueueEndpoint(
         addresses.own,
         fifo ? deadLettersFifoQueue : deadLettersQueue,

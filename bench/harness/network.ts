@@ -61,7 +61,8 @@ export const benchNetwork = {
       region: "eu-west-1",
       subscriptionGrace: 0,
       queues: ["far.fifo"],
-      topics: ["quotes", "prices.fifo"],
+      // Only an undeclared topic, such as `quotes` here, is delivered directly.
+      topics: ["prices.fifo"],
       consumers: [
         "queue://far",
         "queue://far.fifo",
@@ -155,7 +156,7 @@ function createBrokerHandle(network: EmbeddedNetwork, broker: "a" | "b") {
     clients,
     control: queueAt(at.controlQueue),
     ingress: queueAt(at.ingressQueue),
-    feedFifo: queueAt(at.feedQueue(true)),
+    feedFifo: queueAt(at.topicFeedQueue("prices.fifo")),
     ingressFifo: queueAt(at.ingressFifoQueue),
     inbound: queueAt(at.inboundQueue(brokerId("a"), connector)),
     inboundFifo: queueAt(at.inboundQueue(brokerId("a"), connector, true)),

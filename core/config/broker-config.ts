@@ -76,6 +76,8 @@ export interface BrokerConfig extends VirtualConfig {
   readonly deployment?: DeploymentSettings;
   /** Declared topics that only SpanMQ clients publish to. */
   readonly spanmqTopics?: readonly string[];
+  /** Each declared FIFO topic has its own feed queue. The stack sets this, not the network file. */
+  readonly hasTopicFeeds?: true;
   readonly consumers: readonly DeclaredConsumer[];
   readonly advisorySupport: boolean;
   /** Filters for destinations created on first use. `permitted` follows the connectors. */

@@ -1,5 +1,5 @@
 import type { Destination } from "../destination/destination.ts";
-import { isFifo } from "../destination/fifo.ts";
+import { isFifo, isFifoName } from "../destination/fifo.ts";
 import type { VirtualDestination } from "../destination/virtual.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { getConnectorFilter, isPermitted } from "./connector-filter.ts";
@@ -24,6 +24,18 @@ export function listFeedLanes(config: FeedConfig): readonly boolean[] {
 /** True if the broker has a feed queue of the topic's type, standard or FIFO. */
 export function hasFeedFor(config: FeedConfig, topic: Destination): boolean {
   return listFeedLanes(config).includes(isFifo(topic));
+}
+
+/** Lists the topics that have their own feed queue, instead of the shared one of their type. */
+export function listTopicFeeds({
+  hasTopicFeeds,
+  topics,
+}: Pick<BrokerConfig, "hasTopicFeeds" | "topics">): readonly string[] {
+  return hasTopicFeeds ? topics.filter(isFifoName) : [];
+}
+
+export function hasTopicFeed(config: BrokerConfig, { kind, name }: Destination): boolean {
+  return kind === "topic" && listTopicFeeds(config).includes(name);
 }
 
 /** True if the broker declares a standard topic or may create one on first use. */

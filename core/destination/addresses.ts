@@ -51,6 +51,8 @@ export function getBrokerAddresses(
     ingressFifoQueue: buildName("sys", getLaneName("ingress", true)),
     /** The queue through which the broker's own topics pass messages to its dispatch function. */
     feedQueue: (fifo = false) => buildName("sys", getLaneName("feed", fifo)),
+    /** The feed queue of one FIFO topic. The topic's name ends in `.fifo`. */
+    topicFeedQueue: (topic: string) => buildName("sys", `feed.${topic}`),
     deadLettersQueue: buildName("sys", "dead.letters"),
     /**
      * The SQS redrive target of the broker's FIFO queues, which must itself be FIFO. Messages that

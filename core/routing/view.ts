@@ -99,6 +99,8 @@ export interface DestinationView {
   };
   /** For logs only: links that would be candidates if they were running. */
   readonly outages?: readonly { readonly link: LinkId; readonly outage: "stopped" | "failing" }[];
+  /** FIFO topics: dispatch may read the topic's own feed, because the shared one has no older message. */
+  readonly isTopicFeedOpen?: true;
   /** Topics: since when a needed SNS subscription could not be created. Every tick retries it. */
   readonly failingSince?: number;
   /** When a new topic's subscriptions take effect (epoch ms). Earlier messages are retried. */

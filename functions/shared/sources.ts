@@ -1,5 +1,6 @@
 import type { AddressResolver } from "../../aws/shared/addresses.ts";
 import type { IntakeSource } from "../../core/broker/dispatch/shared/source.ts";
+import { listTopicFeeds } from "../../core/config/feeds.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import { listSqsRedrives } from "../../core/config/redelivery.ts";
 import type { ViewReader } from "../../core/ports/state.ts";
@@ -7,7 +8,7 @@ import type { ViewReader } from "../../core/ports/state.ts";
 /**
  * Returns a function that identifies which of dispatch's source queues an ARN names: ingress (from
  * local producers), feed (from local topics) or inbound (from a peer, over a link). Each kind has a
- * standard queue and may have a FIFO queue.
+ * standard queue and may have a FIFO queue. Each FIFO topic may also have its own feed.
  */
 export function createSourceResolver(
   views: ViewReader,
@@ -19,6 +20,8 @@ export function createSourceResolver(
     const isSource = (queueName: string) => own.queueArn(queueName) === queueArn;
     if (isSource(own.ingressQueue) || isSource(own.ingressFifoQueue)) return { kind: "ingress" };
     if (isSource(own.feedQueue(false)) || isSource(own.feedQueue(true))) return { kind: "feed" };
+    if (listTopicFeeds(config).map(own.topicFeedQueue).some(isSource))
+      return { kind: "feed", isTopicFeed: true };
 
     for (const { link, to, fifo } of config.connectors) {
       if (to !== config.broker) continue;

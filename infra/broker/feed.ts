@@ -40,13 +40,8 @@ export class Feed extends Construct {
       visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
       deadLetterQueue: createCrashRedrivePolicy(deadLetters),
     });
-    restrictFeedAccess(local, {
-      feed: this.queue,
-      name: queueName,
-      deadLetters,
-      deadLettersName: local.deadLettersQueue,
-      operatorsRoleArn,
-    });
+    restrictFeedAccess(local, queueName, this.queue, operatorsRoleArn);
+    allowFailedDeliveries(local, local.deadLettersQueue, deadLetters);
     dispatch.allow({ actions: receiveActions, resources: [local.queueArn(queueName)] });
     addQueueEventSource(this, "Batches", {
       queueArn: this.queue.queueArn,
@@ -55,19 +50,12 @@ export class Feed extends Construct {
   }
 }
 
-interface FeedQueues {
-  readonly feed: Queue;
-  readonly name: string;
-  readonly deadLetters: Queue;
-  readonly deadLettersName: string;
-  /** May also send to the feed, to redrive its dead letters. */
-  readonly operatorsRoleArn?: string | undefined;
-}
-
-/** Lets only this broker's topics send to a feed, and lets SNS dead-letter failed deliveries. */
+/** Lets only this broker's topics send to a feed, and operators who redrive its dead letters. */
 export function restrictFeedAccess(
   local: Addresses,
-  { feed, name, deadLetters, deadLettersName, operatorsRoleArn }: FeedQueues,
+  name: string,
+  feed: Queue,
+  operatorsRoleArn: string | undefined,
 ): void {
   const resource = local.queueArn(name);
   const topics = getTopicSources(local);
@@ -78,5 +66,9 @@ export function restrictFeedAccess(
   feed.addToResourcePolicy(
     denyOthers("sqs:SendMessage", resource, { topics, ...(roleArns && { roleArns }) }),
   );
-  deadLetters.addToResourcePolicy(allowTopics(local.queueArn(deadLettersName), topics, []));
+}
+
+/** Lets SNS dead-letter the messages that it cannot deliver to a feed. */
+export function allowFailedDeliveries(local: Addresses, name: string, deadLetters: Queue): void {
+  deadLetters.addToResourcePolicy(allowTopics(local.queueArn(name), getTopicSources(local), []));
 }

@@ -10,7 +10,7 @@ import {
   maxIngressBytes,
 } from "../constructs/queue.ts";
 import { receiveActions } from "../iam/roles.ts";
-import { restrictFeedAccess } from "./feed.ts";
+import { allowFailedDeliveries, restrictFeedAccess } from "./feed.ts";
 
 export interface FifoResourcesProps {
   readonly local: Addresses;
@@ -28,45 +28,60 @@ export class FifoResources extends Construct {
   readonly ingress: Queue;
   /** Holds messages that repeatedly crash a handler. SQS redrives FIFO queues only to FIFO. */
   readonly deadLetters: Queue;
-  /** Passes messages from this broker's FIFO topics to dispatch, which forwards them to peers. */
+  /**
+   * The feed that FIFO topics share if they have none of their own. It also keeps the messages that
+   * it held before an upgrade.
+   */
   feed: Queue | undefined;
   readonly #props: FifoResourcesProps;
 
   constructor(scope: Construct, id: string, props: FifoResourcesProps) {
     super(scope, id);
     this.#props = props;
-    const { local } = props;
+    const { local, dispatch } = props;
     this.deadLetters = createBrokerQueue(this, "DeadLetters", {
       queueName: local.deadLettersFifoQueue,
     });
     this.ingress = this.#createDispatchQueue("Ingress", local.ingressFifoQueue, maxIngressBytes);
+    dispatch.allow({
+      actions: receiveActions,
+      resources: [local.queueArn(local.ingressFifoQueue)],
+    });
   }
 
   /** Creates the FIFO feed queue unless it exists. */
   addFeed(): void {
     if (this.feed) return;
-    const { local, operatorsRoleArn } = this.#props;
+    const { local, dispatch, operatorsRoleArn } = this.#props;
     const name = local.feedQueue(true);
     this.feed = this.#createDispatchQueue("Feed", name);
-    restrictFeedAccess(local, {
-      feed: this.feed,
-      name,
-      deadLetters: this.deadLetters,
-      deadLettersName: local.deadLettersFifoQueue,
-      operatorsRoleArn,
-    });
+    dispatch.allow({ actions: receiveActions, resources: [local.queueArn(name)] });
+    restrictFeedAccess(local, name, this.feed, operatorsRoleArn);
+    allowFailedDeliveries(local, local.deadLettersFifoQueue, this.deadLetters);
+  }
+
+  /** Creates a queue for each FIFO topic that passes its messages to dispatch. */
+  addTopicFeeds(topics: readonly string[]): void {
+    const { local, dispatch, operatorsRoleArn } = this.#props;
+    // An app can be synthesised more than once.
+    const names = topics.map(local.topicFeedQueue).filter((name) => !this.node.tryFindChild(name));
+    for (const name of names)
+      restrictFeedAccess(local, name, this.#createDispatchQueue(name, name), operatorsRoleArn);
+    // One pattern keeps the role's policy small. Long network and broker ids can cut a name short.
+    const prefix = `${local.feedQueue()}-`;
+    const patterns = new Set(names.map((name) => (name.startsWith(prefix) ? `${prefix}*` : name)));
+    dispatch.allow({ actions: receiveActions, resources: [...patterns].map(local.queueArn) });
   }
 
   /** Creates a FIFO queue that the dispatch function consumes. */
   #createDispatchQueue(id: string, queueName: string, maxMessageSizeBytes?: number): Queue {
-    const { local, dispatch, timeoutSeconds } = this.#props;
+    const { dispatch, timeoutSeconds } = this.#props;
     const queue = createBrokerQueue(this, id, {
       queueName,
       visibilitySeconds: getFifoVisibilitySeconds(timeoutSeconds),
       deadLetterQueue: createCrashRedrivePolicy(this.deadLetters),
       ...(maxMessageSizeBytes !== undefined && { maxMessageSizeBytes }),
     });
-    dispatch.allow({ actions: receiveActions, resources: [local.queueArn(queueName)] });
     addQueueEventSource(this, `${id}Batches`, {
       queueArn: queue.queueArn,
       consumer: dispatch.function,

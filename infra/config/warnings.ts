@@ -4,6 +4,7 @@ import type { IConstruct } from "constructs";
 import { closest } from "fastest-levenshtein";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts";
+import { checkTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import { describeOwnerStatement, listOwnerStatements } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
 import { checkDestinationName } from "../../core/config/warnings/names.ts";
@@ -66,6 +67,11 @@ function reportWarnings(stack: Stack, warnings: readonly ConfigWarning[]): void 
 /** Only warns, because the limits have a margin and a stack just beyond them may be deployed. */
 export function reportStackLimits(stack: Stack, config: BrokerConfig): void {
   for (const problem of checkBrokerLimits(config)) warnOnce(stack, "stack-limit", problem);
+}
+
+export function reportSharedFifoFeed(stack: Stack, config: BrokerConfig): void {
+  const problem = checkTopicFeeds(config);
+  if (problem) warnOnce(stack, "shared-fifo-feed", problem);
 }
 
 function warnOnce(stack: Stack, id: string, message: string): void {

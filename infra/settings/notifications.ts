@@ -4,6 +4,7 @@ import { SnsAction } from "aws-cdk-lib/aws-cloudwatch-actions";
 import { CfnFunction } from "aws-cdk-lib/aws-lambda";
 import { Topic } from "aws-cdk-lib/aws-sns";
 import { CfnQueue } from "aws-cdk-lib/aws-sqs";
+import { FifoResources } from "../broker/fifo.ts";
 import type { Topology } from "../config/topology.ts";
 import { BrokerFunction, isRuntimeFunction } from "../constructs/function.ts";
 import { visitConstructs, visitResources } from "../constructs/visit.ts";
@@ -70,8 +71,10 @@ function watchSystemQueue(queue: CfnQueue, { local, config }: Topology): void {
     local.feedQueue(),
     local.feedQueue(true),
   ];
+  const isTopicFeed =
+    queue.node.scope?.node.id === name && queue.node.scope.node.scope instanceof FifoResources;
   const threshold = config.deployment?.alarmAfterSeconds;
-  if (threshold && inputs.includes(name)) {
+  if (threshold && (isTopicFeed || inputs.includes(name))) {
     const description = `A message has waited in ${name} for ${threshold} s.`;
     addAlarm(queue, metric("ApproximateAgeOfOldestMessage"), description, { threshold });
   }

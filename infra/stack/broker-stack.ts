@@ -4,7 +4,8 @@ import type { Grant, IGrantable } from "aws-cdk-lib/aws-iam";
 import { Construct } from "constructs";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
-import { listFeedLanes } from "../../core/config/feeds.ts";
+import { withTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
+import { listFeedLanes, listTopicFeeds } from "../../core/config/feeds.ts";
 import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
 import type { Network } from "../../core/config/network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
@@ -27,9 +28,11 @@ import { getTopology, type Topology } from "../config/topology.ts";
 import {
   reportDoubtfulName,
   reportNetworkWarnings,
+  reportSharedFifoFeed,
   reportStackLimits,
 } from "../config/warnings.ts";
 import { BacklogAlarms } from "../constructs/alarms.ts";
+import { visitConstructs } from "../constructs/visit.ts";
 import {
   DeclaredQueue,
   type DeclaredQueueOptions,
@@ -288,13 +291,30 @@ export class BrokerStack extends Stack {
 
   /** Returns the FIFO system queues, and creates them on first use. */
   #ensureFifoResources(): FifoResources {
-    this.#fifoResources ??= new FifoResources(this.resources, "Ordered", {
+    if (this.#fifoResources) return this.#fifoResources;
+    const resources = new FifoResources(this.resources, "Ordered", {
       operatorsRoleArn: this.#operatorsRoleArn,
       local: this.#topology.local,
       dispatch: this.functions.dispatch,
       timeoutSeconds: this.#timeoutSeconds,
     });
-    return this.#fifoResources;
+    // Whether the stack has room for the topics' feeds is known only at synthesis.
+    visitConstructs(resources, (node) => {
+      if (node !== resources) return;
+      const config = this.#getFinalConfig();
+      resources.addTopicFeeds(listTopicFeeds(config));
+      if (config.hasTopicFeeds) {
+        const { local } = this.#topology;
+        const sharedFeed = local.queueArn(local.feedQueue(true));
+        this.functions.control.allow({
+          actions: ["sqs:GetQueueAttributes"],
+          resources: [sharedFeed],
+        });
+      }
+      reportSharedFifoFeed(this, config);
+    });
+    this.#fifoResources = resources;
+    return resources;
   }
 
   #getDestinationProps(name: string): DeclaredQueueProps {
@@ -389,11 +409,12 @@ export class BrokerStack extends Stack {
 
   /** Returns the configuration plus the destinations and consumers declared in CDK code. */
   #getFinalConfig(): BrokerConfig {
-    return sortBrokerConfig({
+    const config = sortBrokerConfig({
       ...this.#topology.config,
       queues: [...this.#queues.keys()],
       topics: [...this.#topics.keys()],
       consumers: this.#consumers,
     });
+    return withTopicFeeds(config);
   }
 }

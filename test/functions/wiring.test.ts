@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { createAddressResolver } from "../../aws/shared/addresses.ts";
+import { withTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import { readDepthLagMs, readEnvironment } from "../../functions/environment/broker.ts";
 import { createLazy } from "../../functions/shared/lazy.ts";
 import { createSourceResolver } from "../../functions/shared/sources.ts";
@@ -102,9 +103,8 @@ describe("createSourceResolver", () => {
   });
 
   test("identifies FIFO ingress, inbound and feed queues", async () => {
-    const fifo = aBrokerConfig(
-      networkOf(pair, {}, { brokers: { a: { topics: ["prices.fifo"] } } }),
-      "a",
+    const fifo = withTopicFeeds(
+      aBrokerConfig(networkOf(pair, {}, { brokers: { a: { topics: ["prices.fifo"] } } }), "a"),
     );
     const broker = async () => ({ slice: fifo, version: 1, keys: [], peerKeys: {} });
     const ordered = createSourceResolver({ broker, read: async () => new Map() }, async () =>
@@ -113,6 +113,10 @@ describe("createSourceResolver", () => {
     const { own } = where;
     expect(await ordered(own.queueArn(own.ingressFifoQueue))).toEqual({ kind: "ingress" });
     expect(await ordered(own.queueArn(own.feedQueue(true)))).toEqual({ kind: "feed" });
+    expect(await ordered(own.queueArn(own.topicFeedQueue("prices.fifo")))).toEqual({
+      kind: "feed",
+      isTopicFeed: true,
+    });
     expect(await ordered(where.inbound(toUs?.link as never, true)?.arn ?? "")).toEqual({
       kind: "inbound",
       link: toUs?.link,

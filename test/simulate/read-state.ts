@@ -1,4 +1,4 @@
-import { listFeedLanes } from "../../core/config/feeds.ts";
+import { listFeedLanes, listTopicFeeds } from "../../core/config/feeds.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import type { DemandGroup } from "../../core/demand/demand.ts";
 import {
@@ -48,9 +48,10 @@ export function readDemandState(
           .filter(({ from }) => from === at)
           .map(({ link }) => [where.inbound(link)?.arn, link]),
       );
-      const feeds = listFeedLanes(slice).map((fifo) =>
-        where.own.queueArn(where.own.feedQueue(fifo)),
-      );
+      const feeds = [
+        ...listFeedLanes(slice).map(where.own.feedQueue),
+        ...listTopicFeeds(slice).map(where.own.topicFeedQueue),
+      ].map(where.own.queueArn);
       return stateStore
         .all("view")
         .filter(isOfTopic)

@@ -1,5 +1,5 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { listFeedLanes } from "../../config/feeds.ts";
+import { listFeedLanes, listTopicFeeds } from "../../config/feeds.ts";
 import { hasFifoIngress, listLinkLanes } from "../../config/fifo-lanes.ts";
 import { getBridgeInputQueue } from "../../config/jms-bridge.ts";
 import { listSqsRedrives } from "../../config/redelivery.ts";
@@ -34,6 +34,7 @@ export function listStackQueues(config: BrokerConfig, addresses: Addresses): Sta
       addresses.ingressQueue,
       ...(hasFifo ? [addresses.ingressFifoQueue] : []),
       ...listFeedLanes(config).map(addresses.feedQueue),
+      ...listTopicFeeds(config).map(addresses.topicFeedQueue),
       ...listSqsRedrives(config).map(({ name }) => addresses.exhaustedQueue(name)),
       ...listLanes("to").map(({ from, name, fifo }) => addresses.inboundQueue(from, name, fifo)),
       ...bridgeInputs.map(addresses.clientQueue),

@@ -1,4 +1,5 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import { listFeedLanes } from "../../config/feeds.ts";
 import { viewPropagationMs } from "../../config/timing.ts";
 import type { Addresses } from "../../destination/addresses.ts";
 import type { EventSender } from "../../ports/control.ts";
@@ -36,6 +37,12 @@ export async function updateBroker(
   addresses: Addresses,
 ): Promise<string | undefined> {
   const before = (await readBrokerRecord(ports.stateStore))?.slice;
+  // A topic cannot move back to the shared feed without a gap, or without losing its order.
+  if (before && losesTopicFeeds(before, config))
+    return (
+      `the stack of broker ${config.broker} has no room left for the feed queues of its FIFO ` +
+      "topics: declare fewer destinations, or move some to a second broker"
+    );
   const rejection =
     before &&
     describeBlockedUpdate(
@@ -62,4 +69,9 @@ export async function updateBroker(
     running: [],
     left: await findNonEmptyQueues(ports, deletedQueues),
   });
+}
+
+function losesTopicFeeds(before: BrokerConfig, after: BrokerConfig): boolean {
+  const needsFifoFeed = listFeedLanes(after).includes(true);
+  return before.hasTopicFeeds === true && !after.hasTopicFeeds && needsFifoFeed;
 }

@@ -75,7 +75,7 @@ describe("a broker's FIFO resources", () => {
     {
       rule: "include a feed if a link permits a local FIFO topic",
       network: createNetwork({ topics: ["prices.fifo"] }),
-      has: [inbound, deadLetters, feed, ingress, undelivered],
+      has: [inbound, deadLetters, "sys-feed-prices.fifo", feed, ingress, undelivered],
     },
     {
       rule: "omit the feed if only the peer declares the topic",
@@ -105,6 +105,7 @@ describe("a broker's FIFO resources", () => {
       "q-more.fifo",
       "q-orders.fifo",
       deadLetters,
+      "sys-feed-prices.fifo",
       feed,
       ingress,
       undelivered,
@@ -151,7 +152,7 @@ describe("a FIFO queue", () => {
   const fifo = both.flatMap(listQueues).filter(({ QueueName }) => isFifoName(QueueName));
 
   test("deduplicates per message group, by id and not by content", () => {
-    expect(fifo).toHaveLength(2 * 5 + 1);
+    expect(fifo).toHaveLength(2 * 5 + 2);
     for (const properties of fifo) {
       expect(properties).toMatchObject({
         FifoQueue: true,
@@ -168,7 +169,7 @@ describe("a FIFO queue", () => {
     const sources = both
       .flatMap((stack) => stack.ofType("AWS::Lambda::EventSourceMapping"))
       .filter(({ properties }) => isFifoName(properties.EventSourceArn));
-    expect(sources).toHaveLength(2 + 1 + 2);
+    expect(sources).toHaveLength(2 + 2 + 2);
     for (const { properties } of sources) {
       expect(properties).toMatchObject({
         BatchSize: 10,
@@ -206,7 +207,7 @@ describe("a FIFO queue", () => {
 
   test("redrives to a FIFO queue after 1,000 receives only if dispatch consumes it", () => {
     for (const { QueueName, RedrivePolicy } of fifo) {
-      const isEventSource = /-(sys-ingress|sys-feed|in-.+)\.fifo$/.test(QueueName);
+      const isEventSource = /-(sys-ingress|sys-feed.*|in-.+)\.fifo$/.test(QueueName);
       expect(RedrivePolicy?.maxReceiveCount, QueueName).toBe(isEventSource ? 1000 : undefined);
       if (isEventSource)
         expect(RedrivePolicy.deadLetterTargetArn).toMatch(/-sys-dead-letters\.fifo$/);

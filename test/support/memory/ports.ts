@@ -82,7 +82,11 @@ export function createMemoryPorts(
     getResourceEndpoint(addresses, resource).service === "sns" ? topics : queues;
 
   const getSubscriberEndpoint = (topic: Destination, target: SubscriptionTarget) => {
-    if (target.to === "feed") return getQueueEndpoint(own, own.feedQueue(isFifo(topic)));
+    if (target.to === "feed")
+      return getQueueEndpoint(
+        own,
+        target.isTopicFeed ? own.topicFeedQueue(topic.name) : own.feedQueue(isFifo(topic)),
+      );
     return target.to === "link" ? addresses.inbound(target.link) : addresses.queueOf(target);
   };
 

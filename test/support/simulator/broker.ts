@@ -13,7 +13,7 @@ import { tearDownBroker } from "../../../core/broker/lifecycle/teardown.ts";
 import { updateBroker } from "../../../core/broker/lifecycle/update.ts";
 import { conflictRetrySeconds } from "../../../core/broker/state/conflict.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
-import { listFeedLanes } from "../../../core/config/feeds.ts";
+import { listFeedLanes, listTopicFeeds } from "../../../core/config/feeds.ts";
 import { hasFifoIngress } from "../../../core/config/fifo-lanes.ts";
 import { getBackOffSeconds } from "../../../core/delivery/back-off.ts";
 import { isExisting } from "../../../core/destination/existing.ts";
@@ -380,6 +380,8 @@ function listSourceQueues(config: BrokerConfig, addresses: AddressResolver): Sou
     queues.push({ source: { kind: "ingress" }, arn: own.queueArn(own.ingressFifoQueue) });
   for (const isFifo of listFeedLanes(config))
     queues.push({ source: { kind: "feed" }, arn: own.queueArn(own.feedQueue(isFifo)) });
+  for (const queue of listTopicFeeds(config).map(own.topicFeedQueue))
+    queues.push({ source: { kind: "feed", isTopicFeed: true }, arn: own.queueArn(queue) });
   for (const { link, fifo } of config.connectors.filter(({ to }) => to === config.broker)) {
     for (const isFifo of fifo ? [false, true] : [false]) {
       const arn = addresses.inbound(link, isFifo)?.arn ?? "";

@@ -2,6 +2,7 @@ import { distance } from "fastest-levenshtein";
 import { expect } from "vitest";
 import type { NonEmptyQueue } from "../../../core/broker/lifecycle/remaining-messages.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
+import { withTopicFeeds } from "../../../core/config/deployment/topic-feeds.ts";
 import type { Network } from "../../../core/config/network.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
 import { parseNetwork } from "../../../core/config/parse-network.ts";
@@ -52,6 +53,8 @@ export interface SimulationOptions {
   readonly callsPerSecond?: number;
   /** Applies outages between brokers to SNS deliveries too. @default false */
   readonly conditionsAffectSns?: boolean;
+  /** Until a broker is redeployed, its FIFO topics share one feed queue, as in release 0.2. */
+  readonly sharesFifoFeed?: boolean;
 }
 
 /**
@@ -69,6 +72,7 @@ export async function simulate(
     startupMs = 3 * minuteMs,
     callsPerSecond = Number.POSITIVE_INFINITY,
     conditionsAffectSns = false,
+    sharesFifoFeed = false,
   }: SimulationOptions = {},
 ) {
   let now = startTime;
@@ -125,7 +129,9 @@ export async function simulate(
   ): SimulatedBroker =>
     createSimulatedBroker(
       cloud,
-      getBrokerConfig(definition, id),
+      sharesFifoFeed && !retained
+        ? getBrokerConfig(definition, id)
+        : withTopicFeeds(getBrokerConfig(definition, id)),
       peersWithConditions(createMemoryPeerDemand(stateStores), conditions, id),
       stateStore,
       conditions,

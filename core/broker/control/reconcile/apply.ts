@@ -24,6 +24,7 @@ import { absentState, computeDesiredState, type DesiredState } from "./desired.t
 import { collectIfInactive } from "./inactive.ts";
 import { deleteExpiredTombstone, getRecreateTime, recordRemovalProgress } from "./removal.ts";
 import { drainFormerOwners } from "./takeover.ts";
+import { withTopicFeedState } from "./topic-feed.ts";
 import { applyVisibilityTimeout } from "./visibility.ts";
 
 /** The work that remains for the caller after it releases the lease. */
@@ -75,7 +76,12 @@ export async function reconcileUnderLease(
   if (record?.goneAt !== undefined && (await deleteExpiredTombstone(stateStore, key, now)))
     return reconcileUnderLease(ports, broker, key, createRequested, now);
   const virtual = await readVirtualState(stateStore, broker.slice, destination, now);
-  const planned = computeDesiredState(snapshot, createRequested, now, virtual);
+  const planned = await withTopicFeedState(
+    ports,
+    snapshot,
+    computeDesiredState(snapshot, createRequested, now, virtual),
+    now,
+  );
   const isNeeded = createRequested || virtual?.isNeeded === true;
   const collection = await collectIfInactive(ports, snapshot, planned, isNeeded, now);
   if (collection.status === "removed")

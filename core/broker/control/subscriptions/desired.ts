@@ -7,6 +7,7 @@ import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import { type DesiredSubscription, getSubscriptionId } from "./diff.ts";
 import { createFilterAllocator, createSlotAllocator, type FilterAllocator } from "./filters.ts";
 import { planLinkSubscriptions } from "./links.ts";
+import { planFeedSubscriptions } from "./topic-feed.ts";
 
 /** How each subscriber of a topic receives its messages. */
 export interface TopicSubscriptionPlan {
@@ -46,7 +47,7 @@ export function planTopicSubscriptions(
   const needFeed = isVirtual || links.needFeed || clients.some(({ wanted }) => wanted.fed);
   return {
     wanted: [
-      ...(needFeed ? [{ target: { to: "feed" } } as const] : []),
+      ...(needFeed ? planFeedSubscriptions(snapshot, now) : []),
       ...clients.map(({ wanted }) => wanted),
       ...links.wanted,
     ],

@@ -109,7 +109,7 @@ export function getSubscriptionId(target: SubscriptionTarget): string {
     case "own-queue":
       return `own|${target.queue}`;
     case "feed":
-      return "feed";
+      return target.isTopicFeed ? "feed|topic" : "feed";
     default:
       return target satisfies never;
   }

@@ -7,6 +7,7 @@ import type { DestinationView } from "../../../routing/view.ts";
 import { clearFault, reportFault } from "../../health/faults.ts";
 import { linkRows } from "../../state/rows.ts";
 import type { DestinationSnapshot, LinkSnapshot } from "../shared/snapshot.ts";
+import { isEstablished } from "./diff.ts";
 import { isServedByFeed } from "./lookup.ts";
 
 /** A subscription that a topic needs, but that could not be created. */
@@ -81,9 +82,13 @@ export async function reportFailedSubscriptions(
 ): Promise<void> {
   const { key } = snapshot;
   const failed = summary?.failed ?? [];
+  // The shared feed keeps delivering until a topic's own feed is subscribed.
+  const hasFeed = snapshot.subscriptions.some(
+    ({ value }) => value.target.to === "feed" && isEstablished(value, now),
+  );
   const isAffected = (link: LinkId): boolean =>
     failed.some(({ target }) => {
-      if (target.to === "feed") return view !== undefined && isServedByFeed(view, link);
+      if (target.to === "feed") return !hasFeed && view !== undefined && isServedByFeed(view, link);
       return target.to === "link" && target.link === link;
     });
   const affected = snapshot.links.filter(({ connector }) => isAffected(connector.link));

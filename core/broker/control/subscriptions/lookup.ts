@@ -1,4 +1,4 @@
-import type { DestinationKey } from "../../../destination/destination.ts";
+import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { SubscriptionRecord } from "../../../model/records.ts";
@@ -6,6 +6,7 @@ import type { StateStore } from "../../../ports/state.ts";
 import { type DestinationView, isFeedOnly } from "../../../routing/view.ts";
 import { subscriptionRows, viewRows } from "../../state/rows.ts";
 import { getSubscriptionId } from "./diff.ts";
+import { sharedFeed, topicFeed } from "./topic-feed.ts";
 
 /** Reads the subscription through which a topic's messages reach a link. */
 export async function readLinkSubscription(
@@ -19,11 +20,15 @@ export async function readLinkSubscription(
   return (await subscriptionRows(stateStore, topic).read(id))?.value;
 }
 
+/** While a FIFO topic moves to its own feed queue, the shared one's subscription still delivers. */
 export async function readFeedSubscription(
   stateStore: StateStore,
   topic: DestinationKey,
 ): Promise<SubscriptionRecord | undefined> {
-  return (await subscriptionRows(stateStore, topic).read(getSubscriptionId({ to: "feed" })))?.value;
+  const rows = subscriptionRows(stateStore, topic);
+  const shared = (await rows.read(getSubscriptionId(sharedFeed)))?.value;
+  if (shared?.state === "subscribed" || !isFifo(toDestination(topic))) return shared;
+  return (await rows.read(getSubscriptionId(topicFeed)))?.value ?? shared;
 }
 
 /** FIFO, rate-limited and virtual topics reach a link only through a feed queue. */

@@ -204,9 +204,10 @@ async function planWave(
     );
   // The feed queue holds messages that a local topic has already published. They go only to the
   // subscribers that SNS does not deliver to directly, such as rate-limited links.
-  const planOriginals = source.kind === "feed" ? planFeedRoutes : planRoutes;
   return [
-    ...(await planOriginals(ports, originals, broker, now)),
+    ...(source.kind === "feed"
+      ? await planFeedRoutes(ports, originals, broker, now, source.isTopicFeed)
+      : await planRoutes(ports, originals, broker, now)),
     ...(copies.length > 0 ? await planRoutes(ports, copies, broker, now) : []),
     ...withheld,
   ];

@@ -26,12 +26,15 @@ import {
  *
  * A message gets one plan (routing decision) for all its matching local subscribers, and one plan
  * per eligible link.
+ *
+ * @param isTopicFeed The messages come from a FIFO topic's own feed queue, not from a shared one.
  */
 export async function planFeedRoutes(
   ports: PlanPorts,
   messages: readonly RoutableMessage[],
   broker: BrokerRecord,
   now: number,
+  isTopicFeed = false,
 ): Promise<readonly PlannedMessage[]> {
   const { slice: config } = broker;
   // A view is a topic's routing table.
@@ -54,6 +57,8 @@ export async function planFeedRoutes(
     });
     if (rejectionPlan) return [rejectionPlan];
     const view = views.get(toDestinationKey(destination));
+    if (view && isTopicFeed && !view.isTopicFeedOpen)
+      return [{ plan: "later", reason: "not-ready", destination }];
     // If the topic has no view yet, `later` leaves the message in the feed for SQS to redeliver.
     return view
       ? planFeed(message, view, config.connectors, getBlockers(view))

@@ -1,6 +1,6 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import type { SqsRedrive } from "../../../config/redelivery.ts";
-import { type Addresses, getBrokerAddresses } from "../../../destination/addresses.ts";
+import { getBrokerAddresses } from "../../../destination/addresses.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { parseTopicArn } from "../../../destination/topic-arn.ts";
 import type { LinkId } from "../../../ids.ts";
@@ -12,12 +12,13 @@ import {
   decodeInbound,
   decodeIngress,
 } from "../../../message/decode/decode.ts";
-import type { Hash, TransportRecord } from "../../../message/message.ts";
+import type { TransportRecord } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { BacklogQueue, SetAsideQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import { listBridgeOwners } from "../../bridge-owners.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
 
 /** The kind of queue that a record was received from. It determines how the record is decoded. */
 export type Source =
@@ -26,7 +27,7 @@ export type Source =
   /** Messages that another broker forwards over a link. */
   | { readonly kind: "inbound"; readonly link: LinkId }
   /** Copies of this broker's topic messages, which dispatch filters or forwards in place of SNS. */
-  | { readonly kind: "feed" }
+  | { readonly kind: "feed"; readonly isTopicFeed?: true }
   /** Messages that SQS took from a declared consumer because they used up their deliveries. */
   | { readonly kind: "exhausted"; readonly redrive: SqsRedrive }
   /** Messages waiting in a consumer queue, read by a drain (a scan that routes them again). */
@@ -80,7 +81,7 @@ export function createDecoder(
       const context = {
         ...localContext,
         topicOf: (arn: string) =>
-          parseTopicArn(broker.slice.network, getLocalAddresses(broker, hash), arn),
+          parseTopicArn(broker.slice.network, getLocalAddresses(broker.slice, hash), arn),
       };
       return (record) => decodeConsumed(record, context);
     }
@@ -104,15 +105,6 @@ export function createDecoder(
     default:
       return source satisfies never;
   }
-}
-
-function getLocalAddresses({ slice: config }: BrokerRecord, hash: Hash): Addresses {
-  const location = config.brokers.find(({ id }) => id === config.broker);
-  if (!location)
-    throw new Error(
-      `broker ${config.broker} is not listed in network ${config.network}: redeploy its stack`,
-    );
-  return getBrokerAddresses(config.network, location, hash);
 }
 
 function createInboundContext(

@@ -1,0 +1,31 @@
+import { isFifoName } from "../../destination/fifo.ts";
+import type { BrokerConfig } from "../broker-config.ts";
+import { listFeedLanes } from "../feeds.ts";
+import { estimateResources } from "./stack-limits.ts";
+
+const maxResources = 500;
+
+/**
+ * Gives each FIFO topic its own feed queue, if the broker needs a FIFO feed and its stack has room.
+ * SNS passes the publisher's deduplication id on to a FIFO queue, so a queue that two topics share
+ * drops the second of two messages with the same group and id.
+ */
+export function withTopicFeeds(config: BrokerConfig): BrokerConfig {
+  if (!listFeedLanes(config).includes(true)) return config;
+  const withFeeds = { ...config, hasTopicFeeds: true } as const;
+  const feedResources = 4 * config.topics.filter(isFifoName).length;
+  return estimateResources(config) + feedResources <= maxResources ? withFeeds : config;
+}
+
+/** Warns about a broker whose FIFO topics must share one feed queue. */
+export function checkTopicFeeds(config: BrokerConfig): string | undefined {
+  const count = config.topics.filter(isFifoName).length;
+  if (count < 2 || !listFeedLanes(config).includes(true) || withTopicFeeds(config).hasTopicFeeds)
+    return undefined;
+  return (
+    `brokers.${config.broker}: the stack has no room for a feed queue for each of its ${count} ` +
+    "FIFO topics, so they share one. If plain publishers use one group and deduplication id on " +
+    "two topics, the second message does not reach other brokers. Make the ids unique across " +
+    "topics, or move some destinations to a second broker"
+  );
+}
