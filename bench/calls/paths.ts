@@ -214,7 +214,7 @@ async function publishBatches(
     const entries = tenIds.map(({ Id }) => ({
       Id,
       Message: body,
-      ...(isFifoName(topic) && createFifoFields(Id)),
+      ...(isFifoName(topic) && createFifoFields()),
     }));
     await clients.sns.send(
       new PublishBatchCommand({ TopicArn, PublishBatchRequestEntries: entries }),

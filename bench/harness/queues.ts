@@ -44,7 +44,7 @@ export async function sendBatches(
     await sqs.send(new SendMessageBatchCommand({ QueueUrl: url, Entries: entries }));
 }
 
-/** Sends full FIFO batches, each with one message from each of ten groups. */
+/** Sends full FIFO batches. Each message has its own group, so a receive gets ten groups. */
 export async function sendFifoBatches(
   { sqs, url }: QueueHandle,
   messages: number,
@@ -54,15 +54,15 @@ export async function sendFifoBatches(
     const entries = tenIds.map(({ Id }) => ({
       Id,
       MessageBody: body,
-      ...createFifoFields(Id),
+      ...createFifoFields(),
       ...addressedTo(destination),
     }));
     await sqs.send(new SendMessageBatchCommand({ QueueUrl: url, Entries: entries }));
   }
 }
 
-export function createFifoFields(group: string) {
-  return { MessageGroupId: group, MessageDeduplicationId: randomUUID() };
+export function createFifoFields() {
+  return { MessageGroupId: randomUUID(), MessageDeduplicationId: randomUUID() };
 }
 
 /** Messages in a queue, in flight ones included. */

@@ -1,10 +1,11 @@
-import { CreateQueueCommand, DeleteQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { CreateQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Admin, connectAdmin, connectBridgeFunction } from "../../admin/index.ts";
 import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { deleteQueueAndFreeName } from "../support/delete-queue.ts";
 import { eventually } from "../support/eventually.ts";
 import { createSession, getRole } from "../support/iam/recorder.ts";
 import { operatorsRoleArn } from "../support/iam/roles.ts";
@@ -67,7 +68,7 @@ test("stops a bridge, reports its failure and starts it again", async () => {
   }
   expect((await run("list")).stdout).toMatch(/^plain +us +stopped +2 +0 +0$.*^back +eu +running/ms);
 
-  await sqs.send(new DeleteQueueCommand({ QueueUrl: getUrl("out") }));
+  await deleteQueueAndFreeName(sqs, getUrl("out"));
   await bridge.start();
   await eventually(bridge.status).toMatchObject({
     state: "failed",

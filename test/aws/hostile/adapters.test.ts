@@ -229,7 +229,6 @@ describe("requests that AWS rejects", () => {
 
   test("cannot reuse a deleted queue's name for a minute", async () => {
     const { us } = await open();
-    layer.enableFaults(["deleted-names"]);
     const queue = { make: "own-queue", queue: "c1" } as const;
     await us.resources.make(queue);
     await us.resources.remove(queue);

@@ -111,7 +111,7 @@ runWithFaults({ under: ["throttling"], never: ["bad-receipts"] }, (layer) =>
   backlogContract("SQS queues", useEmulatorWorlds(layer)),
 );
 
-runWithFaults({ under: ["throttling"], never: ["missing-endpoints", "deleted-names"] }, (layer) =>
+runWithFaults({ under: ["throttling"], never: ["missing-endpoints"] }, (layer) =>
   subscriptionsContract("AWS subscriptions", useEmulatorWorlds(layer)),
 );
 

@@ -18,7 +18,6 @@ import {
   CreateQueueCommand,
   DeleteMessageBatchCommand,
   DeleteMessageCommand,
-  DeleteQueueCommand,
   GetQueueAttributesCommand,
   type Message,
   ReceiveMessageCommand,
@@ -417,16 +416,6 @@ describe("emulated AWS restrictions", () => {
         await dynamo().send(new DeleteTableCommand({ TableName: key.TableName }));
       },
       says: "ValidationException",
-    },
-    {
-      fault: "deleted-names",
-      what: "the name of a recently deleted queue",
-      call: async () => {
-        await makeQueue();
-        await sqs().send(new DeleteQueueCommand({ QueueUrl: urlOf() }));
-        await makeQueue();
-      },
-      says: "QueueDeletedRecently",
     },
     {
       fault: "empty-bodies",

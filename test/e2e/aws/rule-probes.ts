@@ -68,13 +68,11 @@ async function publishToTwoTopics(sandbox: Sandbox): Promise<string> {
   return `stored: ${await countVisible(sandbox, queue)} of 2`;
 }
 
-/** SNS accepts a subscription for a queue that does not exist, so this creates only one. */
 async function exceedSubscriptionQuota(sandbox: Sandbox): Promise<string> {
   const topicArn = await createTopic(sandbox, fifoTopic);
-  const { arn } = await createQueue(sandbox, [topicArn], fifoQueue);
   for (let count = 0; count <= fifoSubscriptionQuota && !sandbox.signal.aborted; count++) {
-    const endpoint = arn.replace(".fifo", `-${count}.fifo`);
-    const response = await describeResponse(subscribe(sandbox, topicArn, endpoint));
+    const { arn } = await createQueue(sandbox, [topicArn], fifoQueue);
+    const response = await describeResponse(subscribe(sandbox, topicArn, arn));
     if (response !== "accepted") return `after ${count} subscriptions: ${response}`;
   }
   return `${fifoSubscriptionQuota + 1} subscriptions were accepted`;

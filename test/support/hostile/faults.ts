@@ -12,7 +12,7 @@ import { slowSubscriptions } from "./faults/slow-subscriptions.ts";
 import { throttling } from "./faults/throttling.ts";
 import { unknownQueues } from "./faults/unknown-queues.ts";
 import { eleventhAttributes, emptyBodies, fifoDelays, topicLimits } from "./validation/messages.ts";
-import { deletedNames, fifoEndpoints, fifoNames, missingEndpoints } from "./validation/names.ts";
+import { fifoEndpoints, fifoNames, missingEndpoints } from "./validation/names.ts";
 import { protectedTables } from "./validation/protected-tables.ts";
 import { badReceipts } from "./validation/receipts.ts";
 
@@ -36,7 +36,6 @@ export const catalogue = {
   "fifo-names": { fault: fifoNames, rate: 1 },
   "fifo-endpoints": { fault: fifoEndpoints, rate: 1 },
   "protected-tables": { fault: protectedTables, rate: 1 },
-  "deleted-names": { fault: deletedNames, rate: 1 },
   "empty-bodies": { fault: emptyBodies, rate: 1 },
   "eleventh-attributes": { fault: eleventhAttributes, rate: 1 },
   "bad-receipts": { fault: badReceipts, rate: 1 },

@@ -4,26 +4,6 @@ import { buildErrorResponse } from "../errors.ts";
 import type { Fault } from "../fault.ts";
 import { queueExists } from "../faults/gone-endpoints.ts";
 
-/** Rejects reuse of a deleted queue's name for 60 seconds. */
-export const deletedNames: Fault = ({ isEnabled, recordInjection, now }) => {
-  const freeAt = new Map<string, number>();
-  return async (call, next) => {
-    const queue = getResourceKey(call);
-    if (call.action === "CreateQueue" && isEnabled() && now() < (freeAt.get(queue) ?? 0)) {
-      recordInjection();
-      return buildErrorResponse(
-        call,
-        "QueueDeletedRecently",
-        "You must wait 60 seconds after deleting a queue " +
-          "before you can create another with the same name.",
-      );
-    }
-    const outcome = await next(call);
-    if (call.action === "DeleteQueue" && isSuccess(outcome)) freeAt.set(queue, now() + 60_000);
-    return outcome;
-  };
-};
-
 /** Rejects a subscription for a queue that does not exist. */
 export const missingEndpoints: Fault =
   ({ isEnabled, recordInjection, callEmulator }) =>
