@@ -32,8 +32,19 @@ function combineCells(paths: readonly string[], modes: readonly Mode[]): Cell[] 
 export const networkCells = combineCells(networkPaths, networkModes);
 export const orderedCells = combineCells(orderedPaths, networkModes);
 export const bridgeCells = combineCells(bridgePaths, bridgeModes);
+/** A mesh of bridges uses route claims or fixed routes. */
+export const meshCells = combineCells(
+  ["mesh-claims", "mesh-fixed"],
+  ["ONCE_AND_ONLY_ONCE", "DUPLICATES_OK"],
+);
 
-const names: readonly Cell[] = [...networkCells, ...orderedCells, ...bridgeCells, ...embeddedCells];
+const names: readonly Cell[] = [
+  ...networkCells,
+  ...orderedCells,
+  ...bridgeCells,
+  ...meshCells,
+  ...embeddedCells,
+];
 const cellPattern = new RegExp(
   `\\b(${names.map((name) => name.replaceAll("_", "__?").replace("-", "_?-").replace(".", "[.-]")).join("|")})\\b`,
   "g",

@@ -14,8 +14,9 @@ import { buildReport, emptyReport, mergeReports, type Report } from "./report.ts
 const help = `npm run --silent chaos -- [--runs N] [--seed S] [--embedded M] [--workers W]
 npm run --silent chaos -- --seed S --story BODY
 
-Runs random scenarios with injected faults on a simulated network, a simulated JMS bridge and
-the embedded runtime. After recovery, checks the invariants in test/chaos/invariants.ts.
+Runs random scenarios with injected faults on a simulated network, a simulated JMS bridge, a
+simulated mesh of bridges and the embedded runtime. After recovery, checks the invariants in
+test/chaos/invariants.ts.
 test/chaos/windows.ts lists the permitted causes of duplicates.
 
 Prints a JSON report. Exits with code 1 if an invariant is violated. With at least ${fullCoverageRuns}
@@ -35,7 +36,7 @@ Only the simulator covers clock jumps, table restores, removed connectors and qu
 clients, native SNS subscribers, unavailable bridge targets, other delivery modes, FIFO topics
 and more than two brokers.
 
-  --runs N      number of runs, each with a network and a bridge scenario (default: 300)
+  --runs N      number of runs, each with a network, a bridge and a mesh scenario (default: 300)
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
   --embedded M  number of embedded scenarios, which also depend on timing (default: runs / 500)
   --workers W   number of worker threads (default: 1)

@@ -5,6 +5,7 @@ import {
   embeddedCells,
   getMode,
   isFifo,
+  meshCells,
   type NetworkPath,
   networkCells,
   orderedCells,
@@ -61,6 +62,7 @@ const bridges = bridgeCells;
 const waiting = inMode(bridges, "ONCE_AND_ONLY_ONCE", "DUPLICATES_OK");
 const claiming = inMode(bridges, "ONCE_AND_ONLY_ONCE", "AT_MOST_ONCE");
 const once = inMode(bridges, "ONCE_AND_ONLY_ONCE");
+const routeClaiming = meshCells.filter((cell) => getPath(cell) === "mesh-claims");
 const atMostOnce = inMode(bridges, "AT_MOST_ONCE");
 
 /** Each fault, with the ports and cells where it must occur. */
@@ -154,6 +156,17 @@ const faults: readonly (readonly [
   ["redelivery after delete", ["door"], bridges],
   ["re-split batch", ["door"], bridges],
   ["moved back by a plain task", ["dead letters"], bridges],
+
+  ["crash", ["hand-over"], meshCells],
+  ["lost answer", ["hand-over"], meshCells],
+  ["target refuses", ["hand-over"], meshCells],
+  ["two live handlers", ["batch"], meshCells],
+  ["rival bridge", ["route claim"], routeClaiming],
+  ["throttling", ["route claim"], routeClaiming],
+  ["lost answer", ["route claim", "route take-over"], routeClaiming],
+  ["expired claim", ["route take-over"], routeClaiming],
+  ["fails for good", ["route settle"], routeClaiming],
+  ["crash", ["route settle"], routeClaiming],
 ];
 
 /**

@@ -1,15 +1,22 @@
 import type { SeedRange } from "../support/histories/workers.ts";
+import { runMeshScenario } from "./bridge/mesh.ts";
 import { runBridgeScenario } from "./bridge/scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
 import { buildReport, emptyReport, mergeReports, type Report } from "./report.ts";
 
-/** Runs a network and a bridge scenario for each seed, and reports each run. */
+/** Runs a network, a bridge and a mesh scenario for each seed, and reports each run. */
 export async function runShare(
   { seed, end, step }: SeedRange,
   emit: (run: Report) => void,
 ): Promise<void> {
   for (let at = seed; at < end; at += step)
-    emit(buildReport([await runNetworkScenario(at), await runBridgeScenario(at)]));
+    emit(
+      buildReport([
+        await runNetworkScenario(at),
+        await runBridgeScenario(at),
+        await runMeshScenario(at),
+      ]),
+    );
 }
 
 /** Runs `runs` consecutive seeds in this process, starting at `seed`. */

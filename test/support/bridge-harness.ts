@@ -280,12 +280,17 @@ export function createBridgeHarness({
       (queue) => bodies(queue).length > 0,
     );
 
+  /** Handles one batch and the retry requests that are due, without advancing the clock. */
+  const runOnce = async (): Promise<void> => {
+    await poll();
+    await handleRetryRequests();
+  };
+
   /** Lets everything run until the clock reaches `until`, or nothing is left to do. */
   const runUntil = async (until = Number.POSITIVE_INFINITY): Promise<void> => {
     while (world.now <= until) {
       const before = steps.length;
-      await poll();
-      await handleRetryRequests();
+      await runOnce();
       if (steps.length > before) continue;
       const next = queues.nextVisibleAt();
       if (next === undefined) return;
@@ -303,6 +308,7 @@ export function createBridgeHarness({
     idsAt,
     left,
     poll,
+    runOnce,
     runUntil,
     manage: (command: ManagementRequest["command"]) =>
       manageBridge(ports, { command }, () => world.now),

@@ -1,0 +1,30 @@
+import { expect, test } from "vitest";
+import { findViolations } from "../invariants.ts";
+import { runMeshScenario } from "./mesh.ts";
+import type { MeshLayout, MeshMember } from "./mesh-layout.ts";
+
+function changeRoutes(change: (member: MeshMember) => object) {
+  return (layout: MeshLayout): MeshLayout => ({
+    ...layout,
+    bridges: layout.bridges.map((member) => {
+      const route = { sourceId: member.from, targetId: member.to, ...change(member) };
+      return { ...member, settings: { ...member.settings, route } };
+    }),
+  });
+}
+
+test.for([
+  { fault: "no route claims", seed: 0, change: () => ({}), law: /^duplicates/ },
+  { fault: "no fixed routes", seed: 2, change: () => ({}), law: /^duplicates/ },
+  {
+    fault: "one claim for all targets",
+    seed: 0,
+    change: () => ({ sharedTargetId: "any" }),
+    law: /^no message is lost/,
+  },
+])("the mesh scenario fails with $fault", async ({ seed, change, law }) => {
+  expect(findViolations(await runMeshScenario(seed))).toEqual([]);
+  expect(findViolations(await runMeshScenario(seed, changeRoutes(change)))).toContainEqual(
+    expect.objectContaining({ law: expect.stringMatching(law) }),
+  );
+});
