@@ -1,6 +1,6 @@
 import type { SQSMessageAttribute, SQSRecord } from "aws-lambda";
 import type { NativeAttribute, TransportRecord } from "../../core/message/message.ts";
-import { readFifoGroup } from "../shared/codec.ts";
+import { readGroup } from "../shared/codec.ts";
 
 /** Converts a record of a Lambda SQS event to the core's record type. */
 export function fromLambdaRecord({
@@ -19,7 +19,7 @@ export function fromLambdaRecord({
     sentAt: Number(attributes.SentTimestamp),
     receiveCount: Number(attributes.ApproximateReceiveCount),
     ...(attributes.AWSTraceHeader && { traceHeader: attributes.AWSTraceHeader }),
-    ...readFifoGroup(attributes),
+    ...readGroup(attributes),
   };
 }
 

@@ -10,18 +10,23 @@ import type {
   TransportRecord,
   WireMessage,
 } from "../../core/message/message.ts";
-import { isValidTraceHeader } from "../../core/message/wire/transport-fields.ts";
+import { isValidGroupId, isValidTraceHeader } from "../../core/message/wire/transport-fields.ts";
 
 /** The fields of a SendMessage request or batch entry that hold the message. */
 export function toQueueFields({
   body,
   attributes,
   traceHeader,
+  fairGroup,
 }: WireMessage): Pick<
   SendMessageRequest,
-  "MessageBody" | "MessageAttributes" | "MessageSystemAttributes"
+  "MessageBody" | "MessageAttributes" | "MessageSystemAttributes" | "MessageGroupId"
 > {
-  const fields = { MessageBody: body, MessageAttributes: toAttributes(attributes) };
+  const fields = {
+    MessageBody: body,
+    MessageAttributes: toAttributes(attributes),
+    ...toGroupField(fairGroup),
+  };
   if (!isValidTraceHeader(traceHeader)) return fields;
   return {
     ...fields,
@@ -34,12 +39,22 @@ export function toTopicFields({
   body,
   attributes,
   subject,
-}: WireMessage): Pick<PublishBatchRequestEntry, "Message" | "MessageAttributes" | "Subject"> {
+  fairGroup,
+}: WireMessage): Pick<
+  PublishBatchRequestEntry,
+  "Message" | "MessageAttributes" | "Subject" | "MessageGroupId"
+> {
   return {
     Message: body,
     MessageAttributes: toAttributes(attributes),
     ...(subject !== undefined && { Subject: subject }),
+    ...toGroupField(fairGroup),
   };
+}
+
+/** AWS rejects a message with an invalid group, so such a group is left out. */
+export function toGroupField(group: string | undefined): { MessageGroupId?: string } {
+  return isValidGroupId(group) ? { MessageGroupId: group } : {};
 }
 
 /** Converts message attributes to the format that SQS and SNS share. */
@@ -91,26 +106,29 @@ export function toTransportRecord(message: Message): TransportRecord {
     sentAt: Number(message.Attributes?.SentTimestamp ?? 0),
     receiveCount: Number(message.Attributes?.ApproximateReceiveCount ?? 1),
     ...(message.Attributes?.AWSTraceHeader && { traceHeader: message.Attributes.AWSTraceHeader }),
-    ...readFifoGroup(message.Attributes ?? {}),
+    ...readGroup(message.Attributes ?? {}),
   };
 }
 
-interface FifoAttributes {
+interface GroupAttributes {
   readonly SequenceNumber?: string | undefined;
   readonly MessageGroupId?: string | undefined;
 }
 
+/** SpanMQ sends a message that has no fair-queue group in the group of its destination. */
+const destinationGroup = /^(temp-)?(queue|topic):\/\//;
+
 /**
- * Returns the message group of a record from a FIFO queue. Standard (fair) queues also have group
- * ids, so the sequence number is what identifies a FIFO record.
+ * Reads a record's `MessageGroupId`. Standard (fair) queues also have group ids, so the sequence
+ * number is what identifies a FIFO record.
  */
-export function readFifoGroup({
+export function readGroup({
   SequenceNumber,
-  MessageGroupId,
-}: FifoAttributes): Pick<TransportRecord, "group"> {
-  return SequenceNumber !== undefined && MessageGroupId !== undefined
-    ? { group: MessageGroupId }
-    : {};
+  MessageGroupId: group,
+}: GroupAttributes): Pick<TransportRecord, "group" | "fairGroup"> {
+  if (group === undefined) return {};
+  if (SequenceNumber !== undefined) return { group };
+  return destinationGroup.test(group) ? {} : { fairGroup: group };
 }
 
 /** Measures a message as SQS and SNS do: its body plus each attribute's name, type and value. */

@@ -14,12 +14,12 @@ import type { WireMessage } from "../../core/message/message.ts";
 import { isValidTraceHeader } from "../../core/message/wire/transport-fields.ts";
 import type { FifoOrdering, SendResult } from "../../core/ports/send.ts";
 import { maxPayloadBytes, splitIntoBatches } from "./batches.ts";
-import { countWireBytes, toQueueFields, toTopicFields } from "./codec.ts";
+import { countWireBytes, toGroupField, toQueueFields, toTopicFields } from "./codec.ts";
 import { classifyFailedEntry, classifySendError } from "./errors.ts";
 
 export interface OutgoingMessage {
   readonly wire: WireMessage;
-  /** The message group for SQS fair queues. Ignored if it is not a valid `MessageGroupId`. */
+  /** The group for SQS fair queues, unless the message has its own. Ignored if it is invalid. */
   readonly group?: string;
   /**
    * Set for a FIFO queue or topic. Send at most one message per group in a call: otherwise later
@@ -47,8 +47,6 @@ export interface SendOptions {
   readonly entryRetries?: number;
 }
 type BatchCall = (entries: readonly Entry[]) => Promise<BatchResponse>;
-
-const validGroupId = /^[!-~]{1,128}$/;
 
 /**
  * Sends messages to an SQS queue in concurrent batches. Returns one result per message, in order:
@@ -190,15 +188,17 @@ async function sendOneByOne(
 function toQueueEntry({
   id,
   wire,
-  group = "",
+  group,
   order,
   delaySeconds,
 }: Entry): SendMessageBatchRequestEntry {
-  const entry: SendMessageBatchRequestEntry = { Id: id, ...toQueueFields(wire) };
+  const entry: SendMessageBatchRequestEntry = {
+    Id: id,
+    ...toGroupField(group),
+    ...toQueueFields(wire),
+  };
   if (delaySeconds !== undefined) entry.DelaySeconds = delaySeconds;
-  if (order) return { ...entry, ...toFifoFields(order) };
-  if (validGroupId.test(group)) entry.MessageGroupId = group;
-  return entry;
+  return order ? { ...entry, ...toFifoFields(order) } : entry;
 }
 
 function toTopicEntry({ id, wire, order }: Entry): PublishBatchRequestEntry {

@@ -12,7 +12,7 @@ import { findBroker } from "../../client/shared/broker-lookup.ts";
 import { type ConnectionContext, createConnectionId } from "../../client/shared/context.ts";
 import { isDeclaredOrCreatable } from "../../core/broker/auto-create.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
-import { toDestination } from "../../core/destination/destination.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import type {
@@ -86,7 +86,7 @@ export async function connectTarget(options: SpanMqOptions): Promise<TargetConne
   const { url } = getQueueEndpoint(own, isOrdered ? own.ingressFifoQueue : own.ingressQueue);
   const sqs = createSqsClients(setup, sendCallLimits)(setup.region);
   // SQS fair queues keep this destination from delaying the others on the shared ingress.
-  const group = options.destination;
+  const group = toDestinationKey(destination);
   return createSender({
     destination,
     isFifo: isOrdered,

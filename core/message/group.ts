@@ -1,5 +1,6 @@
 import { toDestinationKey } from "../destination/destination.ts";
 import type { Hash, Message } from "./message.ts";
+import { isValidGroupId } from "./wire/transport-fields.ts";
 
 type GroupedMessage = Pick<Message, "destination" | "groupId">;
 
@@ -18,9 +19,4 @@ export function getMessageGroup({ destination, groupId }: GroupedMessage, hash: 
  */
 export function getSharedQueueGroup(message: GroupedMessage, hash: Hash): string {
   return hash(`${toDestinationKey(message.destination)}|${getMessageGroup(message, hash)}`);
-}
-
-/** SQS allows 1 to 128 printable ASCII characters, without spaces. */
-function isValidGroupId(group: string): boolean {
-  return /^[!-~]{1,128}$/.test(group);
 }

@@ -50,6 +50,8 @@ export interface Message {
   readonly subject?: string;
   /** The producer's X-Ray trace header. */
   readonly traceHeader?: string;
+  /** The producer's `MessageGroupId` on a standard queue or topic: its tenant in SQS fair queues. */
+  readonly fairGroup?: string;
   /** The connection that published a topic message. Used by `noLocal` subscribers. */
   readonly connection?: string;
   readonly properties: Readonly<Record<string, PropertyValue>>;
@@ -75,6 +77,8 @@ export interface WireMessage {
   readonly subject?: string;
   /** The SQS system attribute `AWSTraceHeader`. */
   readonly traceHeader?: string;
+  /** The producer's `MessageGroupId` on a standard queue or topic. It implies no order. */
+  readonly fairGroup?: string;
 }
 
 /** A record received from SQS. */

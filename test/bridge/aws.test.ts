@@ -47,8 +47,10 @@ async function createQueue(suffix = "", attributes: Record<string, string> = {})
     arn: options.arn,
     source: sqsSource(options),
     target: sqsTarget(options),
-    send: (MessageBody: string, MessageAttributes = {}) =>
-      sqs.send(new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes })),
+    send: (MessageBody: string, MessageAttributes = {}, MessageGroupId?: string) =>
+      sqs.send(
+        new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes, MessageGroupId }),
+      ),
     receive: () => receiveMessages(sqs, QueueUrl, { maxMessages: 10, waitSeconds: 0 }),
   };
 }
@@ -119,6 +121,21 @@ describe.concurrent("bridges", () => {
       async () =>
         expect(await queue.receive()).toMatchObject([
           { Body: "hello", MessageAttributes: { color: { StringValue: "red" } } },
+        ]),
+      longWait,
+    );
+  });
+
+  test("keep a fair-queue group from a plain producer to a plain consumer, through a broker", async () => {
+    const [first, last] = [await createQueue(), await createQueue()];
+    const between = atBroker(`queue://${createName()}`);
+    await startBridge({ source: first.source, target: between.target });
+    await startBridge({ source: between.source, target: last.target });
+    await first.send("hello", {}, "tenant-7");
+    await vi.waitFor(
+      async () =>
+        expect(await last.receive()).toMatchObject([
+          { Attributes: { MessageGroupId: "tenant-7" } },
         ]),
       longWait,
     );

@@ -140,6 +140,7 @@ async function receiveAndDelete(sqs: SQSClient, name: string) {
       MaxNumberOfMessages: 10,
       WaitTimeSeconds: 1,
       MessageAttributeNames: ["All"],
+      MessageSystemAttributeNames: ["MessageGroupId"],
     }),
   );
   const Entries = Messages.map(({ ReceiptHandle }, i) => ({ Id: String(i), ReceiptHandle }));
@@ -159,20 +160,28 @@ async function collectMessages(sqs: SQSClient, name: string, expected: number) {
 }
 
 describe.for(modes)("%s", (mode) => {
-  test("transfers between queues in one region, keeping attributes and assigning a new id", async () => {
+  test("transfers between queues in one region, keeping attributes and the group, and assigning a new id", async () => {
     const { sqs } = network.clientsFor("us-east-1");
     const QueueUrl = queueUrl(physicalName("us", "q", `${toPrefix(mode)}.source`));
     const MessageAttributes = { shop: { DataType: "String", StringValue: "north" } };
     const sent = await sqs.send(
       new SendMessageCommand({ QueueUrl, MessageBody: "one", MessageAttributes }),
     );
-    await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "two", MessageAttributes }));
+    await sqs.send(
+      new SendMessageCommand({
+        QueueUrl,
+        MessageBody: "two",
+        MessageAttributes,
+        MessageGroupId: "tenant-7",
+      }),
+    );
     const arrived = await collectMessages(
       sqs,
       physicalName("us", "q", `${toPrefix(mode)}.target`),
       2,
     );
     expect(arrived.map(({ Body }) => Body).toSorted()).toEqual(["one", "two"]);
+    expect(arrived.find(({ Body }) => Body === "two")?.Attributes?.MessageGroupId).toBe("tenant-7");
     const first = arrived.find(({ Body }) => Body === "one")?.MessageAttributes ?? {};
     expect(first.shop?.StringValue).toBe("north");
     const header = JSON.parse(first.SpanMQ?.StringValue ?? "{}");

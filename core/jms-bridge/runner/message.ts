@@ -28,6 +28,7 @@ type Headers = Pick<
   | "userId"
   | "subject"
   | "traceHeader"
+  | "fairGroup"
 >;
 
 /**

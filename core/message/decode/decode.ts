@@ -245,6 +245,7 @@ function unwrapEnvelope(
     attributes: envelope.MessageAttributes,
     ...(envelope.Subject && { subject: envelope.Subject }),
     ...(record.traceHeader !== undefined && { traceHeader: record.traceHeader }),
+    ...(record.fairGroup !== undefined && { fairGroup: record.fairGroup }),
     ...(record.group !== undefined && { group: record.group }),
   };
 }

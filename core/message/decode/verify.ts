@@ -94,12 +94,13 @@ export function buildMessage(
 
 /** A broker stores the producer's trace in the header, so ignore the broker's own trace. */
 function readTransportFields(
-  { subject, traceHeader }: TransportMessage,
+  { subject, traceHeader, fairGroup }: TransportMessage,
   { signed }: CheckedHeader,
-): Pick<Message, "subject" | "traceHeader"> {
+): Pick<Message, "subject" | "traceHeader" | "fairGroup"> {
   return {
     ...(subject !== undefined && { subject }),
     ...(traceHeader !== undefined && !signed && { traceHeader }),
+    ...(fairGroup !== undefined && { fairGroup }),
   };
 }
 

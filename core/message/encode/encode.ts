@@ -29,6 +29,7 @@ export type ProducerMessage = Pick<Message, "destination" | "body"> &
       | "copies"
       | "burial"
       | "copyMarks"
+      | "fairGroup"
     >
   >;
 
@@ -128,7 +129,7 @@ function encodeSigned(
       copyMarks: message.copyMarks,
       ...buildJmsFields(message, inHeader),
     };
-    return buildWireMessage(body, asAttributes, header);
+    return buildWireMessage(body, asAttributes, header, message.fairGroup);
   });
 }
 
@@ -151,23 +152,29 @@ interface UnsignedOptions {
 }
 
 function encodeUnsigned(
-  message: ProducerMessage,
+  message: ProducerMessage & Pick<Message, "fairGroup">,
   { callerAttributes = [], id }: UnsignedOptions = {},
 ): WireMessage {
   const { body, content } = encodeBody(message.body);
   const { asAttributes, inHeader } = layOutAttributes(message, callerAttributes);
   const header = { v: headerVersions.original, id, ...buildJmsFields(message, inHeader), content };
-  return buildWireMessage(body, asAttributes, header);
+  return buildWireMessage(body, asAttributes, header, message.fairGroup);
 }
 
 function buildWireMessage(
   body: string,
   asAttributes: NativeAttributes,
   header: { readonly traceHeader: string | undefined },
+  fairGroup: string | undefined,
 ): WireMessage {
   const { traceHeader } = header;
   const attributes = { ...asAttributes, [headerAttribute]: toTextAttribute(toXmlSafeJson(header)) };
-  return { body, attributes, ...(traceHeader !== undefined && { traceHeader }) };
+  return {
+    body,
+    attributes,
+    ...(traceHeader !== undefined && { traceHeader }),
+    ...(fairGroup !== undefined && { fairGroup }),
+  };
 }
 
 function omitDefault<T>(defaultValue: T, value: T | undefined): T | undefined {

@@ -2,8 +2,23 @@ import type { WireMessage } from "../message.ts";
 import { isXmlLegal } from "./text.ts";
 
 /** Returns the parts of a received record that are needed to send it again unchanged. */
-export function toWireMessage({ body, attributes, traceHeader }: WireMessage): WireMessage {
-  return { body, attributes, ...(traceHeader !== undefined && { traceHeader }) };
+export function toWireMessage({
+  body,
+  attributes,
+  traceHeader,
+  fairGroup,
+}: WireMessage): WireMessage {
+  return {
+    body,
+    attributes,
+    ...(traceHeader !== undefined && { traceHeader }),
+    ...(fairGroup !== undefined && { fairGroup }),
+  };
+}
+
+/** Whether SQS and SNS accept the text as a `MessageGroupId`. */
+export function isValidGroupId(text: unknown): text is string {
+  return typeof text === "string" && /^[!-~]{1,128}$/.test(text);
 }
 
 /** Whether SNS accepts the text as a `Subject`. An invalid one would fail the whole publish. */

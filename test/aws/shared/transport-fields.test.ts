@@ -1,7 +1,7 @@
 import { SNSClient } from "@aws-sdk/client-sns";
 import { expect, test } from "vitest";
 import { fromLambdaRecord as readEventRecord } from "../../../aws/lambda/event-records.ts";
-import { toQueueFields, toTransportRecord } from "../../../aws/shared/codec.ts";
+import { toQueueFields, toTopicFields, toTransportRecord } from "../../../aws/shared/codec.ts";
 import { publishToTopic } from "../../../aws/shared/send.ts";
 import { aSqsRecord } from "../../functions/fixtures.ts";
 import { aRecord } from "../../support/a-message.ts";
@@ -19,6 +19,22 @@ test("forwards the trace header of a polled message and of a Lambda record", () 
     expect(toQueueFields(record).MessageSystemAttributes).toEqual({
       AWSTraceHeader: { DataType: "String", StringValue: AWSTraceHeader },
     });
+  }
+});
+
+test.each([
+  ["a producer's group", { MessageGroupId: "tenant-7" }, "tenant-7"],
+  ["the destination group that SpanMQ adds", { MessageGroupId: "queue://orders" }, undefined],
+  ["a FIFO group", { MessageGroupId: "g", SequenceNumber: "1" }, undefined],
+])("forwards only a producer's fair-queue group, given %s", (_, Attributes, expected) => {
+  const event = aSqsRecord(aRecord());
+  const records = [
+    toTransportRecord({ Attributes }),
+    readEventRecord({ ...event, attributes: { ...event.attributes, ...Attributes } }),
+  ];
+  for (const record of records) {
+    expect(toQueueFields(record).MessageGroupId).toBe(expected);
+    expect(toTopicFields(record).MessageGroupId).toBe(expected);
   }
 });
 

@@ -101,24 +101,23 @@ export function createMemoryTopics(
   const deliver = (
     topicArn: string,
     subscription: Subscription,
-    body: string,
+    wire: WireMessage,
     order: FifoOrdering | undefined,
   ): void => {
-    const outcome = delivery(topicArn, subscription.queueArn, body);
+    const outcome = delivery(topicArn, subscription.queueArn, wire.body);
     if (outcome === "arrives" || outcome === "accepts and says nothing")
-      enqueue(subscription, body, order);
+      enqueue(subscription, wire, order);
     if (outcome !== "arrives")
       retries = [
         ...retries,
-        { at: now() + retryDelayMs, again: () => deliver(topicArn, subscription, body, order) },
+        { at: now() + retryDelayMs, again: () => deliver(topicArn, subscription, wire, order) },
       ];
   };
   const enqueue = (
     subscription: Subscription,
-    body: string,
+    wire: WireMessage,
     order: FifoOrdering | undefined,
   ): void => {
-    const wire = { body, attributes: {} };
     const options = order && isFifoName(subscription.queueArn) ? { order } : {};
     const sent = queues.send(subscription.queueArn, wire, options);
     if (!sent && subscription.undeliveredArn)
@@ -152,12 +151,16 @@ export function createMemoryTopics(
       const id = newId();
       const originalId = order ? deduplicate(arn, order, id) : id;
       if (originalId !== id) return originalId;
+      // SNS passes a standard topic's message group on to its queues.
+      const body = buildEnvelope(id, arn, wire, now());
+      const { fairGroup } = wire;
+      const notification = { body, attributes: {}, ...(fairGroup && { fairGroup }) };
       for (const subscription of subscriptions) {
         if (
           subscription.effectiveAt <= now() &&
           listActivePolicies(subscription).every((policy) => matchesPolicy(policy, wire))
         )
-          deliver(arn, subscription, buildEnvelope(id, arn, wire, now()), order);
+          deliver(arn, subscription, notification, order);
       }
       return id;
     },
