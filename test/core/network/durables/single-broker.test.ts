@@ -311,10 +311,15 @@ test("a detached subscription keeps its messages, collects no more and admits no
   late.pause();
   await late.consume("topic://news", { durable: { ...durable, clientID: "client-a" } });
   await net.run(20 * 60_000);
-  expect(JSON.stringify([...net.rows("a").values()])).toContain("is being moved");
-  expect([findQueuedBodies(net, "before").length, findQueuedBodies(net, "after")]).toEqual([1, []]);
+  const connection = await net.broker("a").stateStore.read("connection", "", late.connection);
+  expect(connection?.value.refused).toMatchObject([
+    { why: expect.stringContaining("being moved") },
+  ]);
+  const listTexts = () =>
+    findQueuedBodies(net, "").flatMap((body) => body.match(/before|after/) ?? []);
+  expect(listTexts()).toEqual(["before"]);
   await late.close();
   await net.run();
   await unsubscribeDurable(net, "a");
-  expect(findQueuedBodies(net, "before")).toEqual([]);
+  expect(listTexts()).toEqual([]);
 });
