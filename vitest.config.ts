@@ -1,5 +1,6 @@
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 import { ClosingLineReporter } from "./test/support/closing-line-reporter.ts";
+import { LongestFirstSequencer } from "./test/support/longest-first-sequencer.ts";
 
 interface Project {
   readonly timeoutMs: number;
@@ -9,6 +10,8 @@ interface Project {
   readonly maxConcurrency?: number;
   /** Files that `npm run test:slow` runs instead of `npm test`, without `.test.ts`. */
   readonly slow?: readonly string[];
+  /** Files that only `npm run test:release` runs, because CI has no time for them. */
+  readonly release?: readonly string[];
 }
 
 /** One project per folder of `test/`. */
@@ -16,7 +19,8 @@ const projects: Readonly<Record<string, Project>> = {
   core: {
     timeoutMs: 120_000,
     isolate: false,
-    slow: ["network/destinations/many-destinations", "network/fifo/properties"],
+    slow: ["network/fifo/properties"],
+    release: ["network/destinations/many-destinations"],
   },
   aws: { timeoutMs: 60_000, slow: ["hostile/*"] },
   functions: { timeoutMs: 60_000, isolate: false },
@@ -43,74 +47,89 @@ const projects: Readonly<Record<string, Project>> = {
       "permissions",
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
+    release: ["mixed-versions-0.1"],
   },
   cli: { timeoutMs: 300_000, slow: ["admin", "bridge-manage", "doctor", "messaging"] },
   console: { timeoutMs: 180_000, slow: ["pages", "local-network"] },
   examples: { timeoutMs: 300_000, slow: ["examples"] },
   package: { timeoutMs: 600_000, slow: ["*"] },
-  compat: { timeoutMs: 300_000 },
+  compat: { timeoutMs: 300_000, release: ["earlier-formats"] },
   bench: {
     timeoutMs: 240_000,
-    slow: [
-      "bench",
-      "client",
-      "soak-command",
-      "fifo-group",
-      "link-recovery",
-      "model-scenarios",
-      "control",
-    ],
+    slow: ["bench", "control"],
+    release: ["client", "soak-command", "fifo-group", "link-recovery", "model-scenarios"],
   },
   oracle: { timeoutMs: 60_000 },
   chaos: { timeoutMs: 240_000, isolate: false, slow: ["chaos"] },
   simulate: { timeoutMs: 240_000, isolate: false, slow: ["simulate"] },
   guarantees: { timeoutMs: 60_000, isolate: false, slow: ["guarantees"] },
   faults: { timeoutMs: 120_000, isolate: false, slow: ["*"] },
-  e2e: { timeoutMs: 300_000, slow: ["*"] },
+  e2e: { timeoutMs: 300_000, slow: ["*"], release: ["upgrade-0.1"] },
 };
 
 /** In these projects, a local network's SDK calls are checked against its IAM policies. */
 const projectsWithIamCheck = ["client", "local", "cli", "console", "examples"];
 
-/** Needs Java and Maven, so only `--mode brokers` runs it. */
-const brokers: TestProjectConfiguration = {
-  extends: true,
-  test: {
-    name: "brokers",
-    include: ["test/brokers/*.test.ts"],
-    globalSetup: "test/brokers/setup.entry.ts",
-    testTimeout: 90_000,
-    hookTimeout: 400_000,
-  },
-};
-
-/** `--mode fast` and `--mode slow` split `projects` between them. The default runs them all. */
+/** `--mode fast`, `slow` and `release` split `projects` between them. The default runs them all. */
 export default defineConfig(({ mode }) => ({
   test: {
-    maxWorkers: 2,
+    // Most slow tests wait for timers and child processes, so two cores can serve more workers.
+    maxWorkers: mode === "slow" ? 4 : 2,
+    ...(mode === "slow" && { sequence: { sequencer: LongestFirstSequencer } }),
     taskTitleValueFormatTruncate: 200,
     reporters: ["default", new ClosingLineReporter()],
     env: { AWS_EC2_METADATA_DISABLED: "true", CDK_DISABLE_CLI_TELEMETRY: "true" },
-    projects:
-      mode === "brokers"
-        ? [brokers]
-        : Object.entries(projects).map(([name, project]) => configure(name, project, mode)),
+    projects: listProjects(mode),
   },
 }));
 
+function listProjects(mode: string): TestProjectConfiguration[] {
+  const crashes = "test/brokers/crashes.test.ts";
+  if (mode === "brokers") return [configureBrokers(["test/brokers/*.test.ts"], [crashes])];
+  const configured = Object.entries(projects).map(([name, project]) =>
+    configure(name, project, mode),
+  );
+  return mode === "release" ? [...configured, configureBrokers([crashes], [])] : configured;
+}
+
 function configure(name: string, project: Project, mode: string): TestProjectConfiguration {
-  const slowFiles = (project.slow ?? []).map((pattern) => `test/${name}/${pattern}.test.ts`);
   return {
     extends: true,
     test: {
       name,
-      include: mode === "slow" ? slowFiles : [`test/${name}/**/*.test.ts`],
-      exclude: mode === "fast" ? slowFiles : [],
+      ...selectFiles(name, project, mode),
       setupFiles: projectsWithIamCheck.includes(name) ? ["test/support/iam/setup.ts"] : [],
       maxConcurrency: project.maxConcurrency ?? 5,
       isolate: project.isolate ?? true,
       testTimeout: project.timeoutMs,
       hookTimeout: 2 * project.timeoutMs,
+    },
+  };
+}
+
+function selectFiles(name: string, project: Project, mode: string) {
+  const [slow = [], release = []] = [project.slow, project.release].map((patterns = []) =>
+    patterns.map((pattern) => `test/${name}/${pattern}.test.ts`),
+  );
+  if (mode === "release") return { include: release, exclude: [] };
+  if (mode === "slow") return { include: slow, exclude: release };
+  return {
+    include: [`test/${name}/**/*.test.ts`],
+    exclude: mode === "fast" ? [...slow, ...release] : [],
+  };
+}
+
+/** These tests need Java and Maven, so only `--mode brokers` and `--mode release` run them. */
+function configureBrokers(include: string[], exclude: string[]): TestProjectConfiguration {
+  return {
+    extends: true,
+    test: {
+      name: "brokers",
+      include,
+      exclude,
+      globalSetup: "test/brokers/setup.entry.ts",
+      testTimeout: 90_000,
+      hookTimeout: 400_000,
     },
   };
 }
