@@ -1,6 +1,7 @@
 import { linkRows } from "../../core/broker/state/rows.ts";
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import { getBreaker, lanes } from "../../core/link/breaker.ts";
 import { createLinkRecord, isStopped, type LinkRecord } from "../../core/link/link.ts";
 import { getPartialInterruption } from "../../core/link/reported-state.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -58,11 +59,14 @@ export function describeLink(
   const { state, lag, answeredAt, commanded, missingSubscriptions } = record;
   const status = { link, from, to, state, ...(answeredAt > 0 && { lagMs: lag, answeredAt }) };
   const interruptedOnly = getPartialInterruption(record, connector);
+  const openedAt = lanes.flatMap((lane) => getBreaker(record, lane).openedAt ?? []);
   // The stored state hides a stop while the peer is silent, and on a broker of version 0.1.
   if (!isStopped(record, connector))
     return {
       ...status,
       ...(interruptedOnly && { interruptedOnly }),
+      ...(state === "interrupted" &&
+        openedAt.length > 0 && { interruptedAt: Math.min(...openedAt) }),
       ...(missingSubscriptions && { missingSubscriptions }),
     };
   if (connector.removed) return { ...status, state: "stopped", stoppedBy: "removal" };

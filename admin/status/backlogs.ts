@@ -9,11 +9,13 @@ import type { KnownDestination } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { getErrorText } from "../shared/network.ts";
 import { type QueueReading, readQueue } from "../shared/queues.ts";
+import type { DurableInfo } from "../types/destinations.ts";
 
 interface ConsumerQueue {
   readonly destination: string;
   readonly consumer?: string;
   readonly queue: QueueEndpoint;
+  readonly durable?: DurableInfo;
 }
 
 export interface MeasuredQueue extends ConsumerQueue, Partial<QueueReading> {
@@ -44,8 +46,11 @@ export async function listConsumerQueues(
       add(key, addresses.queueOf({ to: "queue", destination }));
   for (const { destination, holder, ownQueue } of presences)
     if (ownQueue) add(destination, addresses.queueOf({ to: "own-queue", queue: ownQueue }), holder);
-  for (const durable of durables)
-    if (durable.queue) add(durable.destination, durable.queue, formatSubscriptionName(durable));
+  for (const { queue, ...durable } of durables) {
+    const { destination } = durable;
+    const consumer = formatSubscriptionName(durable);
+    if (queue) queues.set(queue.arn, { destination, queue, consumer, durable });
+  }
 
   const ranks = new Map<string, number>();
   for (const { destination } of [...presences, ...durables, ...config.consumers])

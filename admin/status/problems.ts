@@ -28,6 +28,8 @@ type Finding = Pick<Problem, "severity" | "message" | "command"> | undefined;
 
 /** Probes are a minute apart. A broker that still runs reports an interruption before this. */
 const staleProbeMs = 300_000;
+/** One failed send interrupts a link or a bridge for seconds. That is only a warning. */
+const briefOutageMs = 60_000;
 
 /** Returns the errors, and then the warnings. */
 export function findProblems(
@@ -54,10 +56,11 @@ export function findProblems(
     add(broker, "broker", checkBroker(report.status));
     for (const fault of report.faults) add(broker, "broker", describeFault(fault));
     for (const link of report.links) add(broker, "link", checkLink(link, now));
-    for (const bridge of report.bridges) add(broker, "bridge", checkBridge(bridge));
+    for (const bridge of report.bridges) add(broker, "bridge", checkBridge(bridge, now));
     for (const consumer of report.consumers) add(broker, "handler", checkHandler(consumer, report));
     for (const queue of report.deadLetters) add(broker, "dead-letters", checkDeadLetters(queue));
-    for (const queue of report.queues) add(broker, "backlog", checkBacklog(queue, report));
+    for (const queue of report.queues)
+      add(broker, "backlog", checkBacklog(queue, report) ?? checkDurable(queue, reports));
   }
   return problems.sort((a, b) => a.severity.localeCompare(b.severity));
 }
@@ -81,6 +84,7 @@ function checkLink(
     to,
     state,
     interruptedOnly,
+    interruptedAt,
     stoppedBy,
     answeredAt,
     missingSubscriptions,
@@ -111,7 +115,11 @@ function checkLink(
         checkPeer,
       );
     case "interrupted":
-      return toError(`Link ${link} ${describeInterruption(to, interruptedOnly)}`, checkPeer);
+      return toOutage(
+        `Link ${link} ${describeInterruption(to, interruptedOnly)}`,
+        checkPeer,
+        now - (interruptedAt ?? 0),
+      );
     case "configuration differs":
       return toError(
         `The ends of link ${link} differ. Deploy ${from} and ${to} from the same file.`,
@@ -135,14 +143,15 @@ function describeInterruption(to: string, only: LinkStatus["interruptedOnly"]): 
   return `cannot send ${kind}to ${to}. It resumes when ${to} answers.`;
 }
 
-function checkBridge({ name, status, error }: BridgeInfo): Finding {
+function checkBridge({ name, status, error }: BridgeInfo, now: number): Finding {
   const inspect = ["bridge", "status", name];
   if (!status) return toError(`Bridge ${name} did not report its state: ${error}`, inspect);
-  const { state, lastError } = status;
+  const { state, lastError, retryingSince = 0 } = status;
   if (state === "running") return undefined;
   const message = `Bridge ${name} ${state === "failed" ? "has" : "is"} ${state}${lastError ? `: ${lastError}` : "."}`;
   if (state === "paused") return toWarning(message, ["bridge", "resume", name]);
-  return toError(message, state === "retrying" ? inspect : ["bridge", "start", name]);
+  if (state === "retrying") return toOutage(message, inspect, now - retryingSince);
+  return toError(message, ["bridge", "start", name]);
 }
 
 function checkHandler(
@@ -193,8 +202,39 @@ function checkBacklog(
   );
 }
 
+/** A durable subscription collects messages until it is removed, whether or not anyone returns. */
+function checkDurable(
+  { consumer, durable, depth }: MeasuredQueue,
+  reports: readonly BrokerReport[],
+): Finding {
+  if (durable?.state !== "offline" || !depth?.waiting) return undefined;
+  const { broker, destination, clientID, subscriptionName } = durable;
+  const message =
+    `Durable subscription ${consumer} to ${destination} at ${broker} is offline and holds ` +
+    `${formatCount(depth.waiting)}.`;
+  const successor = reports.find(
+    ({ status, consumers }) =>
+      status.broker !== broker && consumers.some((other) => other.durable === consumer),
+  )?.status.broker;
+  if (successor === undefined)
+    return toWarning(`${message} It grows until its subscriber returns or unsubscribes.`, [
+      "durables",
+      destination,
+      "--broker",
+      broker,
+    ]);
+  return toWarning(`${message} Its subscriber is now at ${successor}, and does not get them.`, [
+    ...["durable", "move", "--from", broker, "--to", successor],
+    ...[clientID, subscriptionName],
+  ]);
+}
+
 function formatCount(messages: number): string {
   return messages === 1 ? "1 message" : `${messages} messages`;
+}
+
+function toOutage(message: string, command: readonly string[], durationMs: number): Finding {
+  return durationMs < briefOutageMs ? toWarning(message, command) : toError(message, command);
 }
 
 function toError(message: string, command: readonly string[]): Finding {

@@ -87,6 +87,8 @@ export interface LinkStatus {
   readonly state: LinkState | "unknown";
   /** Set if an `interrupted` link holds back only this kind of message and sends the other. */
   readonly interruptedOnly?: "standard" | "fifo";
+  /** When a failed send interrupted the link. Absent if only its probes go unanswered. */
+  readonly interruptedAt?: number;
   /** Up to 20 topics whose messages do not cross, because SNS has refused a subscription. */
   readonly missingSubscriptions?: readonly string[];
   readonly stoppedBy?: "command" | "autoStart" | "removal";

@@ -13,6 +13,7 @@ import {
   type BridgeRecord,
   type BridgeStore,
   initialRecord,
+  withOutageStart,
 } from "../../core/jms-bridge/management/record.ts";
 import { type BridgeCounters, getStateName, zeroCounters } from "../../core/jms-bridge/state.ts";
 
@@ -68,7 +69,7 @@ async function updateRecord(
 ): Promise<BridgeRecord> {
   for (let attempt = 0; attempt < maxWriteAttempts; attempt += 1) {
     const { record, revision } = await readRecord(options);
-    const changed = change(record);
+    const changed = withOutageStart(record, change(record), Date.now());
     if (isDeepStrictEqual(changed, record) || (await tryWrite(options, changed, revision)))
       return changed;
   }

@@ -7,13 +7,10 @@ import { Table } from "../shared/table.tsx";
 import { BridgeButtons, Bridges } from "./bridges.tsx";
 import { NetworkGraph } from "./graph.tsx";
 import { LinkButton, Links } from "./links.tsx";
+import { listProblems } from "./topology.ts";
 
 export function NetworkPage({ status }: { status: NetworkStatus }): VNode {
   const unreadQueues = sumBy(status.brokers, (broker) => broker.unreadQueues);
-  // A broker's only warning is about unmeasured queues, which the Backlogs card reports.
-  const problems = status.problems.filter(
-    ({ kind, severity }) => kind !== "broker" || severity === "error",
-  );
   return (
     <>
       <Totals status={status} />
@@ -22,7 +19,7 @@ export function NetworkPage({ status }: { status: NetworkStatus }): VNode {
       </Card>
       <Card title="Problems">
         <Table
-          items={problems}
+          items={listProblems(status)}
           empty="No problems found."
           getKey={({ message }) => message}
           columns={{
@@ -114,7 +111,7 @@ function NextStep({
         Inspect
       </a>
     );
-  if (kind === "handler")
+  if (kind === "handler" || command[0] === "durables")
     return (
       <a class="button" href={toHref("consumers")}>
         Inspect

@@ -61,6 +61,11 @@ export function describeTopology(brokers: Admin["brokers"], status: NetworkStatu
   return { nodes: [...nodes.values()], edges };
 }
 
+/** A broker's only warning is about unmeasured queues, which the Backlogs card reports. */
+export function listProblems({ problems }: NetworkStatus): NetworkStatus["problems"] {
+  return problems.filter(({ kind, severity }) => kind !== "broker" || severity === "error");
+}
+
 function describeBroker(id: string, region: string, status: NetworkStatus): GraphNode {
   const isHere = ({ broker }: { broker: string }) => broker === id;
   const node = { id, title: id, subtitle: region, href: toHref("destinations", { broker: id }) };
@@ -68,12 +73,10 @@ function describeBroker(id: string, region: string, status: NetworkStatus): Grap
   if (!broker) return { ...node, lines: ["unreachable"], tone: "error" };
   const waiting = sumBy(status.backlogs.filter(isHere), ({ depth }) => depth.waiting);
   const deadLetters = sumBy(status.deadLetters.filter(isHere), ({ messages }) => messages);
-  const hasError = status.problems.some(
-    (problem) => isHere(problem) && problem.severity === "error",
-  );
+  const hasProblem = listProblems(status).some(isHere);
   return {
     ...node,
-    tone: hasError ? "warning" : "ok",
+    tone: hasProblem ? "warning" : "ok",
     lines: [
       `${waiting.toLocaleString()} waiting · ${broker.unrouted.toLocaleString()} unrouted`,
       deadLetters > 0

@@ -26,6 +26,8 @@ export interface BridgeStatus {
   readonly retries: number;
   /** The cause of the current outage. */
   readonly lastError?: string;
+  /** When the current outage began, in epoch milliseconds, if that is known. */
+  readonly retryingSince?: number;
   /** The approximate number of messages still to be read. Null if SQS did not report it. */
   readonly waiting: number | null;
   /** The approximate number of messages in the bridge's undelivered queue, or null. */
@@ -67,7 +69,7 @@ interface StatusPorts extends Pick<BridgePorts, "store" | "queueInfo"> {
 }
 
 export async function readStatus({ bridge, store, queueInfo }: StatusPorts): Promise<BridgeStatus> {
-  const [{ state }, counters, waiting, parked] = await Promise.all([
+  const [{ state, retryingSince }, counters, waiting, parked] = await Promise.all([
     store.read(),
     store.readCounters(),
     queueInfo.countWaiting(),
@@ -75,5 +77,14 @@ export async function readStatus({ bridge, store, queueInfo }: StatusPorts): Pro
   ]);
   const { phase: _phase, ...details } = state;
   const { name, removed = false } = bridge;
-  return { name, state: getStateName(state), ...details, removed, waiting, parked, counters };
+  return {
+    name,
+    state: getStateName(state),
+    ...details,
+    ...(retryingSince && { retryingSince }),
+    removed,
+    waiting,
+    parked,
+    counters,
+  };
 }

@@ -19,6 +19,8 @@ export interface BridgeRecord {
   readonly carriedRetries?: number | undefined;
   /** With an AMQP source: the earliest time of the next retry, in epoch milliseconds. */
   readonly retryAt?: number;
+  /** When the current outage began, in epoch milliseconds. The store sets it. */
+  readonly retryingSince?: number;
 }
 
 export const initialRecord: BridgeRecord = { state: runningState, stops: [] };
@@ -77,6 +79,20 @@ export function withRecovery(record: BridgeRecord, hasSent: boolean): BridgeReco
   if (hasSent) return { state: applyRecovery(state), stops };
   if (state.phase !== "retrying") return record;
   return { state: applyRecovery(state), stops, carriedRetries: state.retries };
+}
+
+/** Carries the start of an outage from the stored record to the one that replaces it. */
+export function withOutageStart(
+  stored: BridgeRecord,
+  next: BridgeRecord,
+  now: number,
+): BridgeRecord {
+  const { retryingSince: _, ...record } = next;
+  if (next.state.phase !== "retrying") return record;
+  return {
+    ...record,
+    retryingSince: stored.state.phase === "retrying" ? (stored.retryingSince ?? 0) : now,
+  };
 }
 
 export function wasStoppedAt({ stops }: BridgeRecord, time: number): boolean {
