@@ -247,14 +247,20 @@ export async function startDrain(
     // This drain is a renewal: it resends old messages before SQS's retention period ends.
     ...(olderThan !== undefined && { carryOver: { olderThan, done: false } }),
   };
-  await drainRows(stateStore).write(key, started, stored);
+  const leased = await drainRows(stateStore).write(key, started, stored);
   const receiveLimit = previous.reading?.receiveLimit;
-  await drains.start({
-    place: queue,
-    pass: drainId,
-    ...options,
-    ...(receiveLimit !== undefined && { receiveLimit }),
-  });
+  try {
+    await drains.start({
+      place: queue,
+      pass: drainId,
+      ...options,
+      ...(receiveLimit !== undefined && { receiveLimit }),
+    });
+  } catch (error) {
+    // The event's retry would otherwise find the lease taken, and succeed without a drain.
+    await drainRows(stateStore).tryWrite(key, { ...started, leaseUntil: 0 }, { revision: leased });
+    throw error;
+  }
 }
 
 /** Deletes the drain history of a queue that was deleted or is in use again. */
