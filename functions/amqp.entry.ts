@@ -7,6 +7,9 @@ import { ProviderSender } from "./bridge/provider-sender.ts";
 import { createRoleSource } from "./bridge/role-source.ts";
 import { createBridgeSinks, createTransferPorts } from "./bridge/wiring.ts";
 import { type BridgeEnvironment, readBridgeEnvironment } from "./environment/bridge.ts";
+import type { FaultMonitor } from "./health/monitor.ts";
+import { explainBridgeRetries } from "./health/retries.ts";
+import { monitorBridgeFunction } from "./health/wiring.ts";
 import { createLazy } from "./shared/lazy.ts";
 import { createTransferObserver } from "./telemetry/bridge.ts";
 import { createTransferHandler } from "./transfer.ts";
@@ -18,10 +21,18 @@ type Handler = (event: never, context: Context) => Promise<unknown>;
  * the transfer function, so that other bridges do not load the AMQP library and the poller.
  */
 export async function create(env: Environment, host: AmqpHost = lambdaHost): Promise<Handler> {
-  const environment = readBridgeEnvironment(env);
+  const { monitor, environment } = monitorBridgeFunction(readBridgeEnvironment(env));
+  return monitor.watch(() => createHandler(environment, host, monitor));
+}
+
+async function createHandler(
+  environment: BridgeEnvironment,
+  host: AmqpHost,
+  monitor: FaultMonitor,
+): Promise<Handler> {
   const { source = createRoleSource(environment), target } = createAmqpEnds(environment, host);
   if (source) return createPollerHandler(environment, { source, target }, host.shutdown);
-  if (target) return createSendingHandler(environment, target);
+  if (target) return createSendingHandler(environment, target, monitor);
   throw new Error("SPANMQ_BRIDGE has no AMQP end; deploy the stack again");
 }
 
@@ -29,13 +40,15 @@ export async function create(env: Environment, host: AmqpHost = lambdaHost): Pro
 async function createSendingHandler(
   environment: BridgeEnvironment,
   target: TargetProvider,
+  monitor: FaultMonitor,
 ): Promise<Handler> {
   const sinks = createBridgeSinks(environment);
   const sender: ProviderSender = new ProviderSender(target, environment.bridge, () =>
     ports.loadSourceContext(),
   );
   const ports = await createTransferPorts(environment, sinks, sender);
-  const transfer = createTransferHandler(ports, createTransferObserver(sinks), Date.now);
+  const observer = explainBridgeRetries(createTransferObserver(sinks), monitor);
+  const transfer = createTransferHandler(ports, observer, Date.now);
   return (event, context) =>
     sender.runInvocation(context.getRemainingTimeInMillis(), () => transfer(event, context));
 }

@@ -18,7 +18,11 @@ import { createQueueDepths } from "../aws/sqs/depths.ts";
 import { createProbeSender } from "../aws/sqs/probes.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
 import { createControlHandler } from "./control.ts";
-import { readEnvironment } from "./environment/broker.ts";
+import { type BrokerEnvironment, readEnvironment } from "./environment/broker.ts";
+import type { FaultMonitor } from "./health/monitor.ts";
+import { explainBrokerRetries } from "./health/retries.ts";
+import { createHealthCheck } from "./health/tick.ts";
+import { monitorBrokerFunction } from "./health/wiring.ts";
 import { createOnFirstUse } from "./shared/start-up.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
 import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
@@ -29,7 +33,17 @@ import { createFaultGauge, createHealthObserver } from "./telemetry/health.ts";
  * local runtime also calls this function.
  */
 export async function create(env: Environment) {
-  const environment = readEnvironment(env);
+  const { monitor, environment } = monitorBrokerFunction(readEnvironment(env), "control");
+  return monitor.watch(() =>
+    createHandler(environment, monitor, env.SPANMQ_HEALTH_ALARM === "true"),
+  );
+}
+
+async function createHandler(
+  environment: BrokerEnvironment,
+  monitor: FaultMonitor,
+  hasAlarm: boolean,
+) {
   const { setup, network, broker, own } = environment;
   const sharedPorts = await createSharedPorts(environment);
   const { addressResolver, sqs, sns, dynamo, peerSqs } = sharedPorts;
@@ -72,8 +86,12 @@ export async function create(env: Environment) {
     handlerTimeoutMs: environment.timeoutSeconds * 1_000,
     clock: Date.now,
   };
-  const gauge = createFaultGauge(environment, env.SPANMQ_HEALTH_ALARM === "true");
-  return createControlHandler(ports, createObserver(sinks), createHealthObserver(sinks, gauge));
+  const observeHealth = createHealthObserver(sinks, createFaultGauge(environment, hasAlarm));
+  return createControlHandler(
+    ports,
+    explainBrokerRetries(createObserver(sinks), monitor),
+    createHealthCheck(environment, observeHealth),
+  );
 }
 
 export const handler = createOnFirstUse(() => create(process.env));

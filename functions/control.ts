@@ -7,16 +7,14 @@ import { runTick } from "../core/broker/control/maintenance/tick.ts";
 import type { ControlPorts } from "../core/broker/control/shared/types.ts";
 import { type RecordOutcome, toRecordOutcome } from "../core/broker/dispatch/intake/outcome.ts";
 import { deadLetterUndecodable } from "../core/broker/dispatch/send/undecodable.ts";
-import { checkHealth } from "../core/broker/health/check.ts";
 import { conflictRetrySeconds } from "../core/broker/state/conflict.ts";
 import { getBackOffSeconds } from "../core/delivery/back-off.ts";
 import type { TransportRecord } from "../core/message/message.ts";
 import { decodeEvent } from "../core/model/decode-event.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import type { MessageSender } from "../core/ports/send.ts";
-import { buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
+import { backOffOnError, buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
 import type { Observer } from "./telemetry/broker.ts";
-import type { HealthObserver } from "./telemetry/health.ts";
 
 export interface ControlHandlerPorts extends ControlPorts {
   readonly redelivery: RedeliveryScheduler;
@@ -34,22 +32,29 @@ export interface Tick {
 export function createControlHandler(
   ports: ControlHandlerPorts,
   observer: Observer,
-  observeHealth: HealthObserver,
+  withHealthCheck: (tick: () => Promise<unknown>) => Promise<unknown>,
 ) {
   return middy<SQSEvent | Tick, SQSBatchResponse | undefined>().handler(async (event) => {
     if ("tick" in event) {
-      await runTick(ports, ports.clock());
-      observeHealth(await checkHealth(ports, ports.clock()));
+      await withHealthCheck(() => runTick(ports, ports.clock()));
       return undefined;
     }
-    const records = event.Records.map(fromLambdaRecord);
-    const { events, deadLetterOutcomes } = await decodeOrDeadLetter(ports.targets, records);
-    const outcomes = await processControlBatch(ports, events, ports.clock());
-    observer.dispatched(deadLetterOutcomes);
-    observer.controlled(outcomes);
-    const retries = listRetries(records, outcomes, deadLetterOutcomes);
-    return buildBatchResponse(ports.redelivery, event, retries);
+    return backOffOnError(ports.redelivery, event, handleBatch(ports, observer, event));
   });
+}
+
+async function handleBatch(
+  ports: ControlHandlerPorts,
+  observer: Observer,
+  event: SQSEvent,
+): Promise<SQSBatchResponse> {
+  const records = event.Records.map(fromLambdaRecord);
+  const { events, deadLetterOutcomes } = await decodeOrDeadLetter(ports.targets, records);
+  const outcomes = await processControlBatch(ports, events, ports.clock());
+  observer.dispatched(deadLetterOutcomes);
+  observer.controlled(outcomes);
+  const retries = listRetries(records, outcomes, deadLetterOutcomes);
+  return buildBatchResponse(ports.redelivery, event, retries);
 }
 
 interface DecodedBatch {

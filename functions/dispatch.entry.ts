@@ -8,7 +8,10 @@ import { createQueueDepths } from "../aws/sqs/depths.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
 import type { Plan } from "../core/routing/plan.ts";
 import { createDispatchHandler } from "./dispatch.ts";
-import { readEnvironment } from "./environment/broker.ts";
+import { type BrokerEnvironment, readEnvironment } from "./environment/broker.ts";
+import type { FaultMonitor } from "./health/monitor.ts";
+import { explainBrokerRetries } from "./health/retries.ts";
+import { monitorBrokerFunction } from "./health/wiring.ts";
 import { createSourceResolver } from "./shared/sources.ts";
 import { createOnFirstUse } from "./shared/start-up.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
@@ -19,7 +22,11 @@ import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
  * runtime also calls this function.
  */
 export async function create(env: Environment) {
-  const environment = readEnvironment(env);
+  const { monitor, environment } = monitorBrokerFunction(readEnvironment(env), "dispatch");
+  return monitor.watch(() => createHandler(environment, monitor));
+}
+
+async function createHandler(environment: BrokerEnvironment, monitor: FaultMonitor) {
   const sharedPorts = await createSharedPorts(environment);
   const { addressResolver, sqs, sns, dynamo, peerSqs, views } = sharedPorts;
   const ports = {
@@ -41,11 +48,8 @@ export async function create(env: Environment) {
     freshViews: createViewCache(sharedPorts.stateStore, Date.now, 0),
     resolveSource: createSourceResolver(views, addressResolver),
   };
-  return createDispatchHandler(
-    ports,
-    createObserver(createPowertoolsSinks(environment.broker, "spanmq-dispatch")),
-    Date.now,
-  );
+  const observer = createObserver(createPowertoolsSinks(environment.broker, "spanmq-dispatch"));
+  return createDispatchHandler(ports, explainBrokerRetries(observer, monitor), Date.now);
 }
 
 export const handler = createOnFirstUse(() => create(process.env));

@@ -7,8 +7,7 @@ import type { IntakeSource } from "../core/broker/dispatch/shared/source.ts";
 import type { DrainRequest } from "../core/model/events.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import type { ViewReader } from "../core/ports/state.ts";
-import { buildBatchResponse } from "./shared/batch-response.ts";
-import { backOffBatch } from "./shared/start-up.ts";
+import { backOffOnError, buildBatchResponse } from "./shared/batch-response.ts";
 import { getTimeReserveMs } from "./shared/time-reserve.ts";
 import type { Observer } from "./telemetry/broker.ts";
 
@@ -45,9 +44,12 @@ export function createDispatchHandler(
       }
       const [first] = event.Records;
       if (!first) return { batchItemFailures: [] };
-      const source = await resolveSourceOrBackOff(ports, first.eventSourceARN, event);
       const records = event.Records.map(fromLambdaRecord);
-      const outcomes = await dispatchBatch(ports, source, records, clock(), hasTimeLeft);
+      // A deployment starts polling a new queue before it stores the configuration that names it.
+      const routing = ports
+        .resolveSource(first.eventSourceARN)
+        .then((source) => dispatchBatch(ports, source, records, clock(), hasTimeLeft));
+      const outcomes = await backOffOnError(ports.redelivery, event, routing);
       observer.dispatched(outcomes.flatMap((outcome) => outcome.unpacked ?? outcome));
       // `ends` says what happens to the record. "again" means that SQS must redeliver it.
       const retries = outcomes.flatMap(({ ref, ends }) =>
@@ -56,21 +58,4 @@ export function createDispatchHandler(
       return buildBatchResponse(ports.redelivery, event, retries);
     },
   );
-}
-
-/**
- * A deployment starts polling a new queue before it stores the configuration that names the queue.
- * Without the backoff, a batch that arrives in between stays hidden for six function timeouts.
- */
-async function resolveSourceOrBackOff(
-  ports: DispatchPorts,
-  queueArn: string,
-  event: SQSEvent,
-): Promise<IntakeSource> {
-  try {
-    return await ports.resolveSource(queueArn);
-  } catch (error) {
-    await backOffBatch(ports.redelivery, event);
-    throw error;
-  }
 }

@@ -2,6 +2,8 @@ import type { Context } from "aws-lambda";
 import type { Environment } from "../aws/shared/setup.ts";
 import { createBridgeSinks, createTransferPorts } from "./bridge/wiring.ts";
 import { readBridgeEnvironment } from "./environment/bridge.ts";
+import { explainBridgeRetries } from "./health/retries.ts";
+import { monitorBridgeFunction } from "./health/wiring.ts";
 import { createLazy } from "./shared/lazy.ts";
 import { createTransferObserver } from "./telemetry/bridge.ts";
 import { createTransferHandler } from "./transfer.ts";
@@ -11,10 +13,13 @@ import { createTransferHandler } from "./transfer.ts";
  * also calls this function.
  */
 export async function create(env: Environment) {
-  const environment = readBridgeEnvironment(env);
-  const sinks = createBridgeSinks(environment);
-  const ports = await createTransferPorts(environment, sinks);
-  return createTransferHandler(ports, createTransferObserver(sinks), Date.now);
+  const { monitor, environment } = monitorBridgeFunction(readBridgeEnvironment(env));
+  return monitor.watch(async () => {
+    const sinks = createBridgeSinks(environment);
+    const ports = await createTransferPorts(environment, sinks);
+    const observer = explainBridgeRetries(createTransferObserver(sinks), monitor);
+    return createTransferHandler(ports, observer, Date.now);
+  });
 }
 
 const getHandler = createLazy(() => create(process.env));

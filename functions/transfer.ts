@@ -9,12 +9,12 @@ import {
 } from "../core/jms-bridge/management/commands.ts";
 import type { BridgePorts } from "../core/jms-bridge/ports.ts";
 import { retryTarget } from "../core/jms-bridge/retry.ts";
-import { transferBatch } from "../core/jms-bridge/transfer.ts";
+import { hasAmpleReceives, transferBatch } from "../core/jms-bridge/transfer.ts";
 import type { ConsumedContext } from "../core/message/decode/decode.ts";
 import type { HeaderEncoding } from "../core/message/wire/text.ts";
 import type { RedeliveryScheduler } from "../core/ports/queues.ts";
 import { jsonText, parseOrThrow } from "./environment/parse.ts";
-import { buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
+import { backOffBatch, buildBatchResponse, type RecordRetry } from "./shared/batch-response.ts";
 import { getTimeReserveMs } from "./shared/time-reserve.ts";
 import type { TransferObserver } from "./telemetry/bridge.ts";
 
@@ -53,7 +53,11 @@ export function createTransferHandler(
 ) {
   return middy<SQSEvent | ManagementRequest, SQSBatchResponse | BridgeStatus>().handler(
     async (event, context: Context) => {
-      if ("Records" in event) return handleBatch(ports, observer, clock, event, context);
+      if ("Records" in event)
+        return handleBatch(ports, observer, clock, event, context).catch(async (error: unknown) => {
+          await backOffSourceBatch(ports, event);
+          throw error;
+        });
       const request = parseOrThrow(managementSchema, event, "invalid request for a JMS bridge");
       const status = await manageBridge(ports, request, clock);
       if (request.command !== "status") observer.commanded(request.command, status);
@@ -81,6 +85,13 @@ async function handleBatch(
     ? await processRetryRequests(bridgePorts, event.Records, observer, clock, hasTimeLeft)
     : await transferRecords(bridgePorts, event.Records, observer, clock(), hasTimeLeft);
   return buildBatchResponse(ports.redelivery, event, retries);
+}
+
+/** A retry request keeps its timeout, because parked messages must reappear before it does. */
+async function backOffSourceBatch(ports: TransferPorts, event: SQSEvent): Promise<void> {
+  if (event.Records[0]?.eventSourceARN === ports.ordersArn) return;
+  if (await hasAmpleReceives({ ports }, event.Records.map(fromLambdaRecord)))
+    await backOffBatch(ports.redelivery, event);
 }
 
 /** Wraps the store, to report the update with which the bridge enters the `failed` state. */

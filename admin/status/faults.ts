@@ -1,17 +1,59 @@
+import { readFaultNote } from "../../aws/sqs/health.ts";
 import { isLasting } from "../../core/broker/health/faults.ts";
-import { faultRows } from "../../core/broker/state/rows.ts";
+import { faultRows, leaseRows } from "../../core/broker/state/rows.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import type { BrokerFault } from "../types/status.ts";
 
-/** Reads the lasting faults that the broker has recorded, oldest first. */
+type Fault = Omit<BrokerFault, "broker">;
+
+/** Ticks are a minute apart, so two in a row have then been missed. */
+const overdueAfterMs = 140_000;
+/** A failing function renews its note with each retry, and those are up to 30 minutes apart. */
+const maxNoteAgeMs = 31 * 60_000;
+
+/** Reads a broker's lasting faults, oldest first. A tick that is overdue counts as one. */
 export async function readFaults(
-  { stateStore, config: { broker } }: AdminBroker,
+  broker: AdminBroker,
   now: number,
 ): Promise<readonly BrokerFault[]> {
-  const rows = await faultRows(stateStore).list();
-  return rows
-    .map(({ value }) => value)
-    .filter((fault) => isLasting(fault, now))
-    .map(({ what, resource, error, since }) => ({ broker, what, resource, error, since }))
-    .sort((a, b) => a.since - b.since);
+  const [rows, overdue] = await Promise.all([
+    faultRows(broker.stateStore).list(),
+    findOverdueTick(broker, now),
+  ]);
+  const recorded = rows.map(({ value }) => value).filter((fault) => isLasting(fault, now));
+  const faults = [...recorded, ...overdue].sort((a, b) => a.since - b.since);
+  // A note has no history of its own, so it only explains other faults.
+  if (faults.length > 0) faults.push(...(await readUnrecordedFault(broker, now)));
+  return faults.map(({ what, resource, error, since }) => ({
+    broker: broker.config.broker,
+    what,
+    resource,
+    error,
+    since,
+  }));
+}
+
+/** Each tick takes a lease that ends ten seconds later. The first is due after the deployment. */
+async function findOverdueTick(
+  { stateStore, record, addresses: { own } }: AdminBroker,
+  now: number,
+): Promise<readonly Fault[]> {
+  const lease = await leaseRows(stateStore).read("tick");
+  const since = Math.max(lease?.value.until ?? 0, record.version);
+  if (now - since < overdueAfterMs || record.closing !== undefined) return [];
+  const error =
+    "Check that the function's schedule is enabled, that it is not throttled or timing out, " +
+    "and that it can write to the state table.";
+  return [{ what: "has stopped its maintenance", resource: own.controlRole, error, since }];
+}
+
+async function readUnrecordedFault(
+  { sqs, addresses: { own } }: AdminBroker,
+  now: number,
+): Promise<readonly Fault[]> {
+  // The other faults must still be shown if the queue is missing, or its tags are not readable.
+  const note = await readFaultNote(sqs, own.queueUrl(own.controlQueue)).catch(() => undefined);
+  if (!note || now - note.writtenAt > maxNoteAgeMs) return [];
+  const what = "cannot record a fault in its state table";
+  return [{ what, resource: own.stateTable, error: `It ${note.text}`, since: note.writtenAt }];
 }

@@ -6,6 +6,7 @@ import { SQSClient } from "@aws-sdk/client-sqs";
 import { SSMClient } from "@aws-sdk/client-ssm";
 import { STSClient } from "@aws-sdk/client-sts";
 import { createCallQueue } from "./call-queue.ts";
+import { type CallReport, reportError, reportOutput } from "./call-reports.ts";
 import {
   type ConnectionPool,
   connectionTimeoutMs,
@@ -112,6 +113,7 @@ function createRegionalClients<C extends { readonly middlewareStack: unknown }>(
     const target = { region, endpoint: setup.endpoints[service] };
     const client = createClient(buildConfig(setup, target, limits, pool));
     const stack = client.middlewareStack as MiddlewareStack;
+    if (setup.observeCall) observeCalls(stack, service, setup.observeCall);
     explainErrors(stack, target);
     limitConcurrency(stack, limits);
     guardAttempts(stack, pool, limits.requestTimeout);
@@ -145,6 +147,31 @@ function buildConfig(
     ...(endpoint && { endpoint }),
     ...(credentials && { credentials }),
   };
+}
+
+function observeCalls(
+  stack: MiddlewareStack,
+  service: AwsService,
+  observe: (call: CallReport) => void,
+): void {
+  stack.add(
+    (next, { commandName = "" }) =>
+      async (args) => {
+        const call = {
+          operation: `${service}:${commandName.replace(/Command$/, "")}`,
+          input: args.input,
+        };
+        try {
+          const result = await next(args);
+          observe(reportOutput(call, result.output));
+          return result;
+        } catch (error) {
+          observe(reportError(call, error));
+          throw error;
+        }
+      },
+    { step: "initialize", name: "observeCalls" },
+  );
 }
 
 function explainErrors(stack: MiddlewareStack, target: Target): void {

@@ -67,7 +67,7 @@ export function classifyFailedEntry(code = "", message = "", senderFault = false
   return senderFault ? { status: "refused", why, cause: "other" } : { status: "silent", why };
 }
 
-function classifyLastAttempt(thrown: unknown): SendResult {
+export function classifyLastAttempt(thrown: unknown): SendResult {
   const error = thrown as SdkError;
   const why = `${error.name ?? "Error"}: ${error.message ?? String(thrown)}`;
   if (wasNeverSent(error)) return { status: "refused", why, cause: "unreached" };

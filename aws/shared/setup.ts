@@ -1,3 +1,5 @@
+import type { CallReport } from "./call-reports.ts";
+
 /** The settings from which SDK clients are created. */
 export interface AwsSetup {
   readonly region: string;
@@ -5,6 +7,8 @@ export interface AwsSetup {
   readonly endpoints: Readonly<Partial<Record<AwsService, string>>>;
   /** @default the SDK's provider chain */
   readonly credentials?: AwsCredentials;
+  /** Called after each call of a client. Must not throw. */
+  readonly observeCall?: (call: CallReport) => void;
 }
 
 const services = ["sqs", "sns", "dynamodb", "ssm", "lambda", "sts"] as const;

@@ -139,9 +139,10 @@ async function holdRecords(
   return deliverRecords(batch, records, parkIfBoundForTarget);
 }
 
-async function hasAmpleReceives(
-  { ports }: Batch,
-  records: readonly BacklogRecord[],
+/** Whether the records can return to the source many times before its redrive policy applies. */
+export async function hasAmpleReceives(
+  { ports }: { readonly ports: Pick<BridgePorts, "queueInfo"> },
+  records: readonly Pick<BacklogRecord, "receiveCount">[],
 ): Promise<boolean> {
   const limit = await ports.queueInfo.readMaxReceiveCount();
   return records.every(({ receiveCount }) => receiveCount + ampleReceives <= limit);

@@ -1,4 +1,5 @@
 import type { SQSBatchResponse, SQSEvent } from "aws-lambda";
+import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
 import type { RedeliveryScheduler } from "../../core/ports/queues.ts";
 
 /** A record that SQS should redeliver after `seconds`. `ref` is its SQS message id. */
@@ -28,4 +29,32 @@ export async function buildBatchResponse(
   // SQS can deliver the same message twice in one batch.
   const failedIds = new Set(failed.map(({ messageId }) => messageId));
   return { batchItemFailures: [...failedIds].map((itemIdentifier) => ({ itemIdentifier })) };
+}
+
+/** Returns the result of a batch's `work`. If that throws, the batch is retried with back-off. */
+export async function backOffOnError<T>(
+  redelivery: RedeliveryScheduler,
+  event: SQSEvent,
+  work: Promise<T>,
+): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    await backOffBatch(redelivery, event);
+    throw error;
+  }
+}
+
+/** Schedules the retry of a failed batch, which SQS would hide for six function timeouts. */
+export async function backOffBatch(
+  redelivery: RedeliveryScheduler,
+  { Records = [] }: Partial<SQSEvent>,
+): Promise<void> {
+  const [first] = Records;
+  if (!first) return;
+  const retries = Records.map(({ receiptHandle, attributes }) => ({
+    receipt: receiptHandle,
+    seconds: getBackOffSeconds(Number(attributes.ApproximateReceiveCount)),
+  }));
+  await redelivery.delay(first.eventSourceARN, retries);
 }

@@ -1,9 +1,9 @@
-import type { Context, SQSEvent } from "aws-lambda";
+import type { Context } from "aws-lambda";
 import { createSqsClients } from "../../aws/shared/clients.ts";
 import { createRedeliveryScheduler } from "../../aws/sqs/visibility.ts";
-import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
 import type { RedeliveryScheduler } from "../../core/ports/queues.ts";
 import { readEnvironment } from "../environment/broker.ts";
+import { backOffBatch } from "./batch-response.ts";
 import { createLazy } from "./lazy.ts";
 
 type Handler<Result> = (event: never, context: Context) => Promise<Result>;
@@ -24,20 +24,6 @@ export function createOnFirstUse<Result>(
     });
     return handler(event, context);
   };
-}
-
-/** Schedules the retry of a failed batch, which SQS would hide for six function timeouts. */
-export async function backOffBatch(
-  redelivery: RedeliveryScheduler,
-  { Records = [] }: Partial<SQSEvent>,
-): Promise<void> {
-  const [first] = Records;
-  if (!first) return;
-  const retries = Records.map(({ receiptHandle, attributes }) => ({
-    receipt: receiptHandle,
-    seconds: getBackOffSeconds(Number(attributes.ApproximateReceiveCount)),
-  }));
-  await redelivery.delay(first.eventSourceARN, retries);
 }
 
 function createSqsRedelivery(): RedeliveryScheduler {

@@ -3,7 +3,9 @@ import type { FaultRecord } from "../../core/model/records.ts";
 import type { Sinks } from "./broker.ts";
 
 /** Publishes a broker's lasting faults. The metric travels in the log, so it needs no AWS call. */
-export type HealthObserver = (faults: readonly FaultRecord[]) => void;
+export type HealthObserver = (faults: readonly Fault[]) => void;
+
+type Fault = Pick<FaultRecord, "what" | "resource" | "error"> & { readonly since?: number };
 
 /** Sets the `faults` metric. */
 type FaultGauge = (faults: number) => void;

@@ -18,6 +18,7 @@ import type { Permission } from "../constructs/function.ts";
 import type { DeclaredQueue } from "../destinations/declared-queue.ts";
 import { getKeyPermission } from "../iam/existing.ts";
 import { consumeActions } from "../iam/grants.ts";
+import { getFaultPermissions } from "../iam/health.ts";
 import { rowReadActions } from "../iam/scopes.ts";
 import { attachToVpc, grantLogin } from "./amqp/access.ts";
 import {
@@ -88,6 +89,7 @@ export class BrokerBridge extends Construct {
           [bridge.source, bridge.target].map((end) => findExistingEnd(topology, end)),
         ),
         { actions: rowReadActions, resources: [local.tableArn(local.stateTable)] },
+        ...getFaultPermissions(local),
         { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
       ],
     });

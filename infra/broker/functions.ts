@@ -7,6 +7,7 @@ import type { Topology } from "../config/topology.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import { BrokerFunction, type Permission } from "../constructs/function.ts";
 import { getExistingPermissions } from "../iam/existing.ts";
+import { getFaultNotePermission, getHealthCheckPermissions } from "../iam/health.ts";
 import {
   getControlPermissions,
   getDeploymentPermissions,
@@ -53,6 +54,7 @@ export class Functions extends Construct {
       permissions: [
         ...getDispatchPermissions(topology),
         ...getExistingPermissions(topology, "dispatch"),
+        getFaultNotePermission(topology.local),
       ],
     });
     this.control = this.#createFunction("Control", config, {
@@ -61,6 +63,7 @@ export class Functions extends Construct {
       permissions: [
         ...getControlPermissions(topology),
         ...getExistingPermissions(topology, "control"),
+        ...getHealthCheckPermissions(topology),
       ],
     });
     this.deployment = this.#createFunction("Deployment", config, {

@@ -3,6 +3,7 @@ import type { AdminNetwork } from "../../admin/shared/network.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { createAddressResolver } from "../../aws/shared/addresses.ts";
 import { createSnsClients, createSqsClients } from "../../aws/shared/clients.ts";
+import { leaseRows } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { createMemoryStateStore } from "../support/memory/state-store.ts";
@@ -23,12 +24,14 @@ export function createFakeBroker(
     endpoints: { sqs: endpoint, sns: endpoint },
     credentials: { accessKeyId: "test", secretAccessKey: "test" },
   };
+  const stateStore = createMemoryStateStore();
+  void leaseRows(stateStore).write("tick", { until: Date.now() }, undefined);
   return {
     options: { network: config.network, broker },
     record: { slice: config, version: 1, keys: [], peerKeys: {} },
     config,
     addresses: createAddressResolver(config, sha256),
-    stateStore: createMemoryStateStore(),
+    stateStore,
     setup,
     sqs: stubClient(createSqsClients(setup)(region), respond),
     sns: createSnsClients(setup)(region),

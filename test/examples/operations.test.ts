@@ -46,7 +46,7 @@ it("has one entry per metric", () => {
       findNames(outcomeFiles, /readonly verdict:([\s\w"|-]+);/g).filter(
         (name) => name !== "passed-on",
       ),
-      findNames("functions/**/*.ts", /(?:\bcount|names\.push)\(\s*("[^"]+")/g),
+      findNames("functions/**/*.ts", /(?:\bcount|addMetric|names\.push)\(\s*("[^"]+")/g),
       findNames("functions/telemetry/*.ts", /^ {2}\["[^"]+", ("[^"]+")\],$/gm),
     ),
   );

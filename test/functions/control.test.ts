@@ -73,7 +73,7 @@ async function setUpHandler({ configured = true, buries = true } = {}) {
       controlled: (outcomes) => void observed.push(...outcomes),
       passed: () => {},
     },
-    () => {},
+    (tick) => tick(),
   );
   return { handler, deadLettered, sent, observed, malformed, redelivery, stateStore };
 }

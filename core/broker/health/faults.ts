@@ -6,7 +6,7 @@ import { faultRows } from "../state/rows.ts";
 export interface FaultReport extends Pick<FaultRecord, "what" | "resource" | "error"> {
   /** Reports with the same id describe one fault, such as `subscribe|topic://prices`. */
   readonly id: string;
-  /** When the failures began, if the caller knows that this is not the first. @default now */
+  /** When the failures began, or will begin to matter. @default now */
   readonly since?: number;
   /** When the caller will try again. @default one minute */
   readonly retryInMs?: number;
@@ -50,7 +50,8 @@ export async function clearFault(stateStore: StateStore, id: string): Promise<vo
   const rows = faultRows(stateStore);
   try {
     const stored = await rows.read(id);
-    if (stored) await rows.tryWrite(id, undefined, stored);
+    // Only control may delete rows. Its tick does so.
+    if (stored?.value.expiresAt) await rows.tryWrite(id, { ...stored.value, expiresAt: 0 }, stored);
   } catch {
     // The fault expires instead.
   }
@@ -63,6 +64,11 @@ export function isLasting(fault: FaultRecord, now: number): boolean {
 
 export function isOpen({ expiresAt }: FaultRecord, now: number): boolean {
   return now < expiresAt;
+}
+
+/** `source` is the name of a queue, or of the function that polls a bridge's source. */
+export function getStallId(source: string): string {
+  return `stalled|${source}`;
 }
 
 export function describeError(error: unknown): string {

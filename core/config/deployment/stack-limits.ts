@@ -86,7 +86,7 @@ export function estimateResources(config: BrokerConfig): number {
   const policiesPerRole = 1 + Math.ceil(arns / 4);
   if (deployment.operatorsRoleArn) count += policiesPerRole;
   if (deployment.readOnlyRoleArn) count += policiesPerRole;
-  if (deployment.alarmTopic) count += 11 + 2 * bridges;
+  if (deployment.alarmTopic) count += 12 + 2 * bridges;
   return count;
 }
 

@@ -31,6 +31,7 @@ describe("a reported fault", () => {
     const [expired, cleared] = [await reportAt([0, 60]), await reportAt([0, 60])];
     await checkHealth({ stateStore: expired }, 180_000);
     await clearFault(cleared, report.id);
+    await checkHealth({ stateStore: cleared }, 60_000);
     expect([await faultRows(expired).list(), await faultRows(cleared).list()]).toEqual([[], []]);
   });
 

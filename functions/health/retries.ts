@@ -1,0 +1,50 @@
+import type { TransferObserver } from "../telemetry/bridge.ts";
+import type { Observer } from "../telemetry/broker.ts";
+import type { FaultMonitor } from "./monitor.ts";
+
+/** The reasons for which a record returns to its queue although nothing has failed. */
+const waitingReasons: ReadonlySet<string | undefined> = new Set([
+  "behind-group",
+  "behind-its-group",
+  "duplicate",
+  "handover",
+  "in-progress",
+  "not-ready",
+  "not-running",
+  "out-of-time",
+]);
+
+/** Also tells the monitor why dispatch or control leaves a record in its queue. */
+export function explainBrokerRetries(observer: Observer, monitor: FaultMonitor): Observer {
+  return {
+    ...observer,
+    dispatched(outcomes) {
+      observer.dispatched(outcomes);
+      for (const { ref, steps } of outcomes)
+        for (const { verdict, reason, destination, why } of steps)
+          if (verdict === "given-back" && !waitingReasons.has(reason))
+            monitor.explainRetry(ref, [destination, reason, why].filter(Boolean).join(": "));
+    },
+    controlled(outcomes) {
+      observer.controlled(outcomes);
+      for (const { ref, event, verdict, why, contended } of outcomes)
+        if (verdict === "again" && !contended) monitor.explainRetry(ref, `${event}: ${why}`);
+    },
+  };
+}
+
+/** Also tells the monitor why a bridge leaves a record in its source. */
+export function explainBridgeRetries(
+  observer: TransferObserver,
+  monitor: FaultMonitor,
+): TransferObserver {
+  return {
+    ...observer,
+    transferred(bridge, outcomes) {
+      observer.transferred(bridge, outcomes);
+      for (const { ref, verdict, reason, why } of outcomes)
+        if (verdict === "given-back" && !waitingReasons.has(reason))
+          monitor.explainRetry(ref, [reason, why].filter(Boolean).join(": "));
+    },
+  };
+}

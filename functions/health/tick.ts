@@ -1,0 +1,61 @@
+import { createBridgeStore } from "../../aws/bridge/store.ts";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
+import { createAddressResolver, parseQueueArn } from "../../aws/shared/addresses.ts";
+import {
+  type CallLimits,
+  createDynamoClients,
+  createSqsClients,
+} from "../../aws/shared/clients.ts";
+import { countUnfinished } from "../../aws/sqs/health.ts";
+import { checkHealth } from "../../core/broker/health/check.ts";
+import { describeError } from "../../core/broker/health/faults.ts";
+import { type WatchPorts, watchSources } from "../../core/broker/health/watch.ts";
+import { readBrokerRecord } from "../../core/broker/state/rows.ts";
+import type { BrokerEnvironment } from "../environment/broker.ts";
+import type { HealthObserver } from "../telemetry/health.ts";
+
+/** The check runs before the tick's own work, which must have time left. */
+const checkLimits: CallLimits = { requestTimeout: 2_000, maxAttempts: 2 };
+
+/**
+ * Returns a function that checks the broker's health and then runs a tick. In that order, the
+ * tick's own events do not count as waiting. A failed check or tick counts as a fault for that
+ * minute, because the state table may hold no record of it.
+ */
+export function createHealthCheck(
+  { setup, own }: BrokerEnvironment,
+  observe: HealthObserver,
+): (tick: () => Promise<unknown>) => Promise<void> {
+  const dynamo = createDynamoClients(setup, checkLimits)(own.location.region);
+  // The check reports a queue that it cannot measure, so the monitor need not.
+  const sqs = createSqsClients(
+    { ...setup, observeCall: () => {} },
+    checkLimits,
+  )(own.location.region);
+  const ports: WatchPorts = {
+    stateStore: createDynamoStateStore({ dynamo, table: own.stateTable, now: Date.now }),
+    countUnfinished: (queueArn) => countUnfinished(sqs, parseQueueArn(queueArn).url),
+    async readBridgeState(bridge) {
+      const options = { dynamo, table: own.auditTable, bridge, onCountsLost: () => {} };
+      return (await createBridgeStore(options).read()).state;
+    },
+  };
+  async function listFaults(): Promise<Parameters<HealthObserver>[0]> {
+    const broker = await readBrokerRecord(ports.stateStore);
+    if (!broker || broker.closing !== undefined) return [];
+    const addresses = createAddressResolver(broker.slice, sha256);
+    const bridges = await watchSources(ports, broker.slice, addresses.own, Date.now());
+    return [...bridges, ...(await checkHealth(ports, Date.now()))];
+  }
+  function observeFailure(what: string, error: unknown): void {
+    observe([{ what, resource: own.controlRole, error: describeError(error) }]);
+  }
+  return async (tick) => {
+    await listFaults().then(observe, (error) => observeFailure("cannot check its health", error));
+    await tick().catch((error: unknown) => {
+      observeFailure("cannot run its maintenance", error);
+      throw error;
+    });
+  };
+}

@@ -1,0 +1,47 @@
+import { findBridgeSource, listOwnBridges } from "../../core/config/watched-sources.ts";
+import type { Addresses } from "../../core/destination/addresses.ts";
+import { faultNoteTag } from "../../core/destination/fault-note.ts";
+import type { Topology } from "../config/topology.ts";
+import type { Permission } from "../constructs/function.ts";
+import { getAllQueuesArnPattern, restrictToPartitions } from "./scopes.ts";
+
+/** Lets a bridge record its faults in the broker's state table. */
+export function getFaultPermissions(local: Addresses): Permission[] {
+  return [
+    {
+      actions: ["dynamodb:PutItem"],
+      resources: [local.tableArn(local.stateTable)],
+      conditions: restrictToPartitions("fault#*"),
+    },
+    getFaultNotePermission(local),
+  ];
+}
+
+/** Lets a function that cannot use the state table say so in one tag of the control queue. */
+export function getFaultNotePermission(local: Addresses): Permission {
+  return {
+    actions: ["sqs:TagQueue", "sqs:UntagQueue"],
+    resources: [local.queueArn(local.controlQueue)],
+    conditions: { "ForAllValues:StringEquals": { "aws:TagKeys": [faultNoteTag] } },
+  };
+}
+
+/** Lets the tick measure the queues that the broker's functions read, and read bridges' states. */
+export function getHealthCheckPermissions({ config, local }: Topology): Permission[] {
+  const bridges = listOwnBridges(config);
+  const externalSources = bridges
+    .flatMap((bridge) => findBridgeSource(config, local, bridge)?.queueArn ?? [])
+    .filter((arn) => !arn.startsWith(local.queueArn(local.prefix)));
+  return [
+    getFaultNotePermission(local),
+    {
+      actions: ["sqs:GetQueueAttributes"],
+      resources: [getAllQueuesArnPattern(local), ...externalSources],
+    },
+    {
+      actions: ["dynamodb:GetItem"],
+      resources: bridges.length > 0 ? [local.tableArn(local.auditTable)] : [],
+      conditions: restrictToPartitions("bridge|*"),
+    },
+  ];
+}
