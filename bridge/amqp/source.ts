@@ -11,6 +11,7 @@ import { decodeMessage } from "./codec/decode.ts";
 import type { SourceLink } from "./codec/origin.ts";
 import { type AmqpConnection, maxIncomingFrameBytes } from "./connection.ts";
 import type { DeadLetterQueue } from "./dead-letters.ts";
+import { readRabbitMqLimit } from "./delivery-limit.ts";
 import { AmqpConnectionError } from "./errors.ts";
 import {
   forgetIncomingDeliveries,
@@ -148,7 +149,9 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     const deliveries: AmqpDelivery[] = [];
     let takenBytes = 0;
     for (const { bytes, transfer } of this.#prefetched) {
-      deliveries.push({ ...decodeMessage(bytes, this.#connection, this.#link), transfer });
+      const decoded = decodeMessage(bytes, this.#connection, this.#link);
+      const limit = this.#connection.isRabbitMq && { deliveryLimit: readRabbitMqLimit(bytes) };
+      deliveries.push({ ...decoded, ...limit, transfer });
       takenBytes += bytes.length;
       if (deliveries.length >= maxMessages || takenBytes >= maxBytes) break;
     }

@@ -31,6 +31,19 @@ test("a source delivers more than 65,536 messages past one that stays unacknowle
   expect(acknowledgedCount).toBe(count);
 });
 
+test.for([
+  ["RabbitMQ", 7, { count: 8, max: 20, discards: true }],
+  ["RabbitMQ", undefined, { count: 1, max: 20, discards: true }],
+  ["ActiveMQ", 7, undefined],
+] as const)("%s with a delivery count of %s has the limit %j", async ([product, count, limit]) => {
+  const { url, events } = await startFakeBroker({ properties: { product } });
+  const message_annotations = count ? { "x-delivery-count": rhea.types.wrap_long(count) } : {};
+  events.once("sendable", ({ sender }) => sender.send({ body: "a", message_annotations }));
+  const source = await amqpSource(at(url)).connect(aContext());
+  const [delivery] = await receiveExactly(source, 1);
+  expect(delivery?.deliveryLimit).toEqual(limit);
+});
+
 test("a RabbitMQ queue that rejects without a reason stays full, however long it lasts", async () => {
   const { url, events } = await startFakeBroker({ properties: { product: "RabbitMQ" } });
   events.on("message", ({ delivery }) => delivery.reject());
