@@ -14,8 +14,8 @@ import {
 import { withState } from "../../core/jms-bridge/management/record.ts";
 import { applyCommand, type BridgeCommand } from "../../core/jms-bridge/state.ts";
 import { createMemoryStore } from "../support/bridge-harness.ts";
-import { type EndOptions, listNumbers } from "../support/memory-broker.ts";
-import { aBridge, advance, modes, useVirtualClock } from "./bridge-fixture.ts";
+import { type EndOptions, listNumbers, readNumber } from "../support/memory-broker.ts";
+import { aBridge, advance, hang, modes, useVirtualClock } from "./bridge-fixture.ts";
 
 useVirtualClock();
 
@@ -109,6 +109,24 @@ test("continues when the lease of a crashed poll expires", async () => {
   expect(poller.listDelivered()).toEqual([1]);
 });
 
+test("reports a stranded message for as long as it remains, while others pass", async () => {
+  const refusesDeadLetter = vi.fn(() => true);
+  const rejection = { status: "rejected", reason: "too-large", detail: "2 MB" } as const;
+  const beforeStore = vi.fn((message) => (readNumber(message) === 1 ? rejection : undefined));
+  const poller = aPoller({ maxRetries: 0 }, { beforeStore }, { refusesDeadLetter });
+  poller.produce(1, 2);
+  for (let poll = 0; poll < 2; poll++) {
+    await poller.poll();
+    expect(await poller.readState()).toMatchObject({
+      phase: "retrying",
+      lastError: "a message is stranded at the source (too-large: 2 MB)",
+    });
+  }
+  refusesDeadLetter.mockReturnValue(false);
+  await poller.poll();
+  expect([(await poller.readState()).phase, poller.listDelivered()]).toEqual(["running", [2]]);
+});
+
 describe("with a source that limits deliveries", () => {
   function aLimitedPoller(result: TargetResult, discards = true) {
     const beforeStore = vi.fn((): TargetResult | undefined => result);
@@ -154,6 +172,18 @@ describe("with a source that limits deliveries", () => {
       expect(poller.listDelivered()).toEqual([1, 2, 3]);
     },
   );
+
+  test("protects them too if each poll ends before a send times out", async () => {
+    const source = { deliveryLimit: { max: 3, discards: true } };
+    const poller = aPoller({ callTimeoutMs: 600_000 }, { afterBatch: hang }, source);
+    poller.produce(1, 1);
+    for (let poll = 0; poll < 5; poll++) await poller.poll(80_000);
+    expect(await poller.readState()).toMatchObject({
+      phase: "failed",
+      lastError: expect.stringContaining("is not responding"),
+    });
+    expect(poller.listWaiting()).toEqual([1]);
+  });
 
   test("leaves a stranded message to a source that dead-letters it at the limit", async () => {
     const poller = aLimitedPoller(tooLarge, false);

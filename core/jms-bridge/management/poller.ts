@@ -96,6 +96,8 @@ class Poll {
   #hadProblem = false;
   /** The last failure, unless the target has accepted a message since. */
   #outage: string | undefined;
+  /** Why the runner is `retrying`. A poll can end before a silent end counts as a failure. */
+  #stall: string | undefined;
   #strandedCause: string | undefined;
 
   constructor(ports: PollerPorts) {
@@ -126,6 +128,9 @@ class Poll {
       isComplete = true;
     } finally {
       await this.#runner.stop();
+      this.#recordSends();
+      if (this.#stall !== undefined && this.#outage === undefined)
+        this.#recordFailure("full", this.#stall, -1);
       // An idle bridge has no send with which to prove that an outage is over.
       if (isComplete && !this.#hadProblem)
         this.#changes.push((record) => withRecovery(record, true));
@@ -135,7 +140,6 @@ class Poll {
   }
 
   #protectReturnedMessages(): void {
-    this.#recordSends();
     const plan = planReturn(this.#runner.unacknowledged, {
       outage: this.#outage,
       strandedCause: this.#strandedCause,
@@ -158,6 +162,7 @@ class Poll {
     if (event.event === "stranded") this.#strandedCause = `${event.reason}: ${event.detail}`;
     if (event.event !== "state") return;
     this.#hasAttempted = true;
+    if (event.state !== "stopped") this.#stall = this.#runner.state.lastError;
     if (event.state === "running") this.#changes.push((record) => withRecovery(record, false));
     // Without a retry limit, the runner fails only on an error that no retry can fix.
     if (event.state === "failed")
@@ -181,6 +186,19 @@ class Poll {
     this.#changes.push((record) => withRecovery(record, true));
     this.#sentCount = messageCount;
     this.#outage = undefined;
+    this.#stall = undefined;
+  }
+
+  /** Like a full target, a stranded message shows in the state but uses no retries. */
+  #recordStranded(): void {
+    if (this.#strandedCause === undefined) return;
+    const why = `a message is stranded at the source (${this.#strandedCause})`;
+    const now = this.#ports.host.now();
+    this.#changes.push((record) =>
+      record.state.phase === "running"
+        ? withFailure(record, { kind: "full", why }, -1, now)
+        : record,
+    );
   }
 
   /** Returns the current record. The store skips the write if nothing has changed. */
@@ -194,6 +212,7 @@ class Poll {
     this.#storedCounts = totals;
     onCounts(counts);
     await store.addCounts(counts);
+    this.#recordStranded();
     const changes = this.#changes.splice(0);
     return store.update((stored) => changes.reduce((record, change) => change(record), stored));
   }
