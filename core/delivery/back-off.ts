@@ -7,3 +7,12 @@ const maxBackOffSeconds = 1_800;
 export function getBackOffSeconds(receiveCount: number): number {
   return Math.min(maxBackOffSeconds, 2 ** Math.max(receiveCount, 1));
 }
+
+/**
+ * Like `getBackOffSeconds`, but at most a minute for the first 200 receives. A FIFO message may
+ * have used those up while it waited for a handover, and a long delay would block its whole group.
+ */
+export function getFifoBackOffSeconds(receiveCount: number): number {
+  const seconds = getBackOffSeconds(receiveCount);
+  return receiveCount > 200 ? seconds : Math.min(seconds, 60);
+}

@@ -94,6 +94,7 @@ const controlEventSchema = z.discriminatedUnion("event", [
     digest: nonEmptyString,
     topicEncoding: z.enum(["json", "base64"]).optional(),
     readsPacks: z.literal(true).optional(),
+    countsHandovers: z.literal(true).optional(),
   }),
   z.object({ event: z.literal("closing"), from: nonEmptyString, counter: nonNegativeInt }),
   z.object({
@@ -118,6 +119,27 @@ const controlEventSchema = z.discriminatedUnion("event", [
     opened: nonNegativeInt.optional(),
   }),
   z.object({ event: z.literal("compare"), link: nonEmptyString }),
+  z.object({ event: z.literal("handover"), destination: destinationKey }),
+  z.object({
+    event: z.literal("handover-count"),
+    destination: destinationKey,
+    changedAt: nonNegativeInt,
+    path: z.array(nonEmptyString),
+    visited: z.array(nonEmptyString),
+    count: nonNegativeInt,
+    inbound: nonNegativeInt,
+    isReturning: z.literal(true).optional(),
+  }),
+  z.object({
+    event: z.literal("late-send"),
+    destination: destinationKey,
+    route: z.union([
+      z.strictObject({ to: z.literal("queue") }),
+      z.strictObject({ to: z.literal("private"), queue: nonEmptyString }),
+      z.strictObject({ to: z.literal("link"), link: nonEmptyString }),
+    ]),
+    counter: nonNegativeInt,
+  }),
   z.object({
     event: z.literal("pass-result"),
     result: z.object({

@@ -1,5 +1,6 @@
 import type { DestinationKey } from "../destination/destination.ts";
 import type { DurableKey } from "../destination/durable-queue.ts";
+import type { FifoRoute } from "../handover/handover.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { LinkCommand } from "../link/link.ts";
 import type { Hello } from "../message/hello.ts";
@@ -38,6 +39,8 @@ export type ControlEvent =
       readonly topicEncoding?: HeaderEncoding;
       /** The receiver accepts packs of FIFO messages. */
       readonly readsPacks?: true;
+      /** The receiver accepts `handover-count` events. */
+      readonly countsHandovers?: true;
     }
   /** A peer is being destroyed, so links to it stop. `counter` is the peer's clock. */
   | { readonly event: "closing"; readonly from: BrokerId; readonly counter: number }
@@ -85,6 +88,32 @@ export type ControlEvent =
       readonly due?: number;
       /** Dispatch added messages but could not update the backlog counter, so control does. */
       readonly unmarked?: true;
+    }
+  /** Check whether the former routes of a FIFO queue's handover are empty. */
+  | { readonly event: "handover"; readonly destination: DestinationKey }
+  /** Passes from broker to broker, and adds up a FIFO queue's messages behind one link. */
+  | {
+      readonly event: "handover-count";
+      readonly destination: DestinationKey;
+      /** Identifies the handover at the broker that asked. */
+      readonly changedAt: number;
+      /** The links from the broker that asked to this one. */
+      readonly path: readonly LinkId[];
+      /** Every link that the event has taken. The first is the one being counted. */
+      readonly visited: readonly LinkId[];
+      readonly count: number;
+      /** The messages in the links' inbound queues, which other destinations share. */
+      readonly inbound: number;
+      /** This broker has added its own messages already. */
+      readonly isReturning?: true;
+    }
+  /** Dispatch has repeated a send to a route that the message's FIFO group has left. */
+  | {
+      readonly event: "late-send";
+      readonly destination: DestinationKey;
+      readonly route: FifoRoute;
+      /** The destination's late-send counter, including this send. */
+      readonly counter: number;
     }
   /** A drain has ended. */
   | { readonly event: "pass-result"; readonly result: DrainResult }

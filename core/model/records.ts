@@ -41,6 +41,8 @@ export interface BrokerRecord {
   readonly jsonBridgeTargets?: readonly BrokerId[];
   /** Outgoing links whose peer accepts packs of FIFO messages. A deployment clears the list. */
   readonly packLinks?: readonly LinkId[];
+  /** Outgoing links whose peer counts its messages for a FIFO queue's handover. */
+  readonly handoverLinks?: readonly LinkId[];
   /** When teardown began. Control then creates nothing, sends no replies and defers events. */
   readonly closing?: number;
   /** The JMS bridges that a destroy has paused, and resumes if it is refused. */

@@ -18,6 +18,16 @@ export function findExclusiveOwner(
     .toSorted((a, b) => compareRanks(getRank(a), getRank(b)) || compareText(a.id, b.id))[0];
 }
 
+/** Lists the candidates that lead to the owner. In a mesh, several links can. */
+export function listRoutesToOwner(
+  candidates: readonly Candidate[],
+  areAllExclusive = false,
+): readonly Candidate[] {
+  const owner = findExclusiveOwner(candidates, areAllExclusive);
+  if (!owner?.exclusive) return owner ? [owner] : [];
+  return candidates.filter((other) => compareRanks(getRank(other), getRank(owner)) === 0);
+}
+
 /** Adds a rank to each candidate that is an exclusive consumer, or is a link that leads to one. */
 export function markExclusiveCandidates(
   candidates: readonly Candidate[],

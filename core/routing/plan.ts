@@ -87,6 +87,8 @@ type HoldReason =
   | "behind-resting"
   /** FIFO: earlier messages are in the link's undelivered queue. */
   | "behind-parked"
+  /** FIFO: earlier messages may be with the group's former consumer. */
+  | "handover"
   | "replay-delay"
   | "rate-limit"
   | "target-refused"
@@ -124,7 +126,12 @@ type DeadLetterReason =
   | "not-creatable"
   | "target-refused"
   | "reply-queue-gone";
-type RetryReason = "behind-set-aside" | "unknown-destination" | "not-ready" | "group-unavailable";
+type RetryReason =
+  | "behind-set-aside"
+  | "unknown-destination"
+  | "not-ready"
+  | "group-unavailable"
+  | "handover";
 
 /** The reasons in logs and metrics. Those listed here by value arise outside routing. */
 export type Reason =

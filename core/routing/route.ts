@@ -175,7 +175,7 @@ function avoidFullLinks(
  * message could bounce between two brokers while a third has a consumer. On a FIFO queue this would
  * never end, because a message group keeps its route.
  */
-function keepLeastRecentlyVisited(
+export function keepLeastRecentlyVisited(
   candidates: readonly Candidate[],
   { brokerPath }: Pick<Message, "brokerPath">,
   connectors: readonly NetworkConnector[],

@@ -1,4 +1,5 @@
 import type { Destination } from "../destination/destination.ts";
+import type { Handover } from "../handover/handover.ts";
 import type { LinkId } from "../ids.ts";
 
 /** A possible receiver of a message: local consumers, or a link to another broker. */
@@ -103,6 +104,10 @@ export interface DestinationView {
   readonly isTopicFeedOpen?: true;
   /** Topics: since when a needed SNS subscription could not be created. Every tick retries it. */
   readonly failingSince?: number;
+  /** FIFO queues: set while earlier messages may be on routes that their groups have left. */
+  readonly handover?: Handover;
+  /** FIFO queues: the highest counter of a `late-send` event, which dispatch waits to see here. */
+  readonly lateSends?: number;
   /** When a new topic's subscriptions take effect (epoch ms). Earlier messages are retried. */
   readonly readyAt: number;
   /** When the view last changed (epoch ms). A change takes effect once cached copies expire. */

@@ -7,6 +7,8 @@ import { handlePrivateQueueDrained } from "./clients/queues.ts";
 import { recordDemandAck } from "./demand/acks.ts";
 import { handleDemandHint, syncPeerDemand } from "./demand/sync.ts";
 import { recordDrainResult } from "./drain/results.ts";
+import { checkHandover, handleHandoverCount } from "./handover/check.ts";
+import { recordLateSend } from "./handover/start.ts";
 import { handleLinkFailure } from "./links/breakers.ts";
 import { applyLinkCommand } from "./links/commands.ts";
 import { handleHello, handleProbeReply, probeLink } from "./links/handshake.ts";
@@ -77,6 +79,15 @@ export async function applyEvent(
       return noEffects;
     case "rejected":
       await openSetAside(ports, event.target, event.why, now);
+      return noEffects;
+    case "handover":
+      await checkHandover(ports, broker, event.destination, now);
+      return noEffects;
+    case "handover-count":
+      await handleHandoverCount(ports, broker, event, now);
+      return noEffects;
+    case "late-send":
+      await recordLateSend(ports, event, now);
       return noEffects;
     case "pass-result":
       if ((await recordDrainResult(ports, event.result, now)) === "stale") return noEffects;

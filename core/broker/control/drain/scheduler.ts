@@ -1,5 +1,6 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { maxSqsDelaySeconds } from "../../../delivery/back-off.ts";
+import { holdsBacklog } from "../../../handover/hold.ts";
 import { listOpenBreakers } from "../../../link/breaker.ts";
 import type { DrainRequest } from "../../../model/events.ts";
 import type { DrainRecord } from "../../../model/records.ts";
@@ -72,7 +73,8 @@ export async function requestDrainIfNeeded(
 ): Promise<void> {
   const key = getBacklogKey(queue);
   const { view, stored, counter } = inputs ?? (await readDrainInputs(ports, queue));
-  if (!view) return;
+  // The end of a FIFO queue's handover requests the drain.
+  if (!view || holdsBacklog(view.value)) return;
   const { candidates, virtual } = view.value;
   const {
     round: lastScan = initialScan,

@@ -103,9 +103,8 @@ export async function handleHello(
   // functions.
   const upgraded = config.headerEncoding !== undefined && { topicEncoding: topicEncoding(broker) };
   // A broker that publishes JSON is still being upgraded, or is about to go back to version 0.1.
-  const readsPacks =
-    topicEncoding(broker) === "base64" &&
-    config.connectors.some(({ link, fifo }) => link === hello.link && fifo);
+  const hasFifoLane = config.connectors.some(({ link, fifo }) => link === hello.link && fifo);
+  const readsPacks = topicEncoding(broker) === "base64" && hasFifoLane;
   await ports.events.send([
     {
       to: hello.from,
@@ -116,6 +115,7 @@ export async function handleHello(
         digest,
         ...upgraded,
         ...(readsPacks && { readsPacks }),
+        ...(hasFifoLane && { countsHandovers: true }),
       },
     },
     ...(await planReverseProbes(ports, config, hello.from, now)),
@@ -187,7 +187,7 @@ export async function handleProbeReply(
     if (event.topicEncoding)
       await recordPeerUpgrade(ports.stateStore, broker, connector.to, event.topicEncoding);
     else await recordOutdatedPeer(ports, broker, connector.to);
-    await recordPackSupport(ports, broker, event);
+    await recordFifoSupport(ports, broker, event);
   }
   if (cameUp) await resetPeerSync(ports.stateStore, event.link);
   let updated = await recordFirstRun(ports.stateStore, record, connector, now);
@@ -200,15 +200,21 @@ export async function handleProbeReply(
   return { destinations: listStaticDestinations(connector) };
 }
 
-/** A link carries packs only while the latest probe reply announces support for them. */
-async function recordPackSupport(
+/** A link carries packs and handover counts only while the latest probe reply announces them. */
+async function recordFifoSupport(
   { stateStore }: ControlPorts,
-  { packLinks = [] }: BrokerRecord,
-  { link, readsPacks }: Extract<ControlEvent, { event: "hello-answer" }>,
+  broker: BrokerRecord,
+  { link, readsPacks, countsHandovers }: Extract<ControlEvent, { event: "hello-answer" }>,
 ): Promise<void> {
-  if (packLinks.includes(link) === (readsPacks === true)) return;
-  await updateBrokerRecord(stateStore, (stored) => {
-    const others = stored?.packLinks?.filter((other) => other !== link) ?? [];
-    return stored && { ...stored, packLinks: readsPacks ? [...others, link] : others };
-  });
+  const features = [
+    ["packLinks", readsPacks === true],
+    ["handoverLinks", countsHandovers === true],
+  ] as const;
+  for (const [list, isSupported] of features) {
+    if ((broker[list] ?? []).includes(link) === isSupported) continue;
+    await updateBrokerRecord(stateStore, (stored) => {
+      const others = stored?.[list]?.filter((other) => other !== link) ?? [];
+      return stored && { ...stored, [list]: isSupported ? [...others, link] : others };
+    });
+  }
 }

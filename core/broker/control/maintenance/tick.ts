@@ -20,6 +20,7 @@ import {
 } from "../../state/rows.ts";
 import { listDurableQueues } from "../clients/durables.ts";
 import { discoverLambdaConsumers, type LambdaDiscoveryPorts } from "../clients/lambda-consumers.ts";
+import { listDueHandoverChecks } from "../handover/start.ts";
 import { listInactivityChecks } from "../reconcile/inactive.ts";
 import { acquireLeaseIfExpired } from "../shared/lease.ts";
 import { listDueDiscoveries } from "../subscriptions/discovery.ts";
@@ -82,6 +83,7 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
   const outgoing = [
     ...events.map((event) => ({ to: identity.self, event })),
     ...expiries,
+    ...listDueHandoverChecks(identity.self, views, now),
     ...checks,
     ...(await listInactivityChecks(stateStore, broker.slice, storedViews)),
   ];

@@ -8,6 +8,7 @@ import { adviseOfDestination } from "../advisories/report.ts";
 import { syncAdvisorySubscribers } from "../advisories/subscribers.ts";
 import { type DemandChange, publishDemand } from "../demand/publish.ts";
 import { requestDrainIfNeeded } from "../drain/scheduler.ts";
+import { listDueHandoverChecks, withHandover } from "../handover/start.ts";
 import { type DestinationSnapshot, readSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import { type ViewContent, writeView } from "../shared/views.ts";
@@ -158,9 +159,12 @@ async function applyRouting(
   const currentTime = (): number => Math.max(now, ports.clock());
 
   const { missingQueues, errors } = await createPrivateQueues(ports.resources, snapshot, desired);
-  const view = buildView(snapshot, desired, missingQueues);
+  const built = buildView(snapshot, desired, missingQueues);
+  const view = built && (await withHandover(ports, snapshot, built, currentTime()));
   const storedView = await writeView(stateStore, key, snapshot.view, view, currentTime());
   if (view) await drainFormerOwners(ports, snapshot, view.candidates, now);
+  if (view?.handover)
+    await ports.events.send(listDueHandoverChecks(ports.identity.self, [view], currentTime()));
   if (destination.kind !== "topic") return { errors, subscriptions: [] };
 
   const subscriptionErrors = await applySubscriptionEffects(

@@ -38,6 +38,7 @@ function toCanonicalJson(content: ViewContent): string {
     content.choosy,
     content.virtual,
     content.outages,
+    content.handover,
     content.isTopicFeedOpen,
     content.failingSince,
     content.readyAt,

@@ -226,7 +226,11 @@ function decodeRecords(
     // A set-aside message is newer than the backlog, so it is routed like a new arrival.
     if (queue.to === "set-aside" && arrival.arrival === "message") return [arrival];
     return arrival.arrival === "message"
-      ? splitByDestination(arrival).map((routable) => ({ ...routable, arrivedAt: record.sentAt }))
+      ? splitByDestination(arrival).map((routable) => ({
+          ...routable,
+          arrivedAt: record.sentAt,
+          ...(queue.to !== "set-aside" && { heldIn: queue }),
+        }))
       : [];
   });
 }

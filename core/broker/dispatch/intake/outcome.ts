@@ -1,4 +1,5 @@
-import { getBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getBackOffSeconds, getFifoBackOffSeconds } from "../../../delivery/back-off.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import type { TransportRecord } from "../../../message/message.ts";
@@ -21,6 +22,9 @@ export interface RecordOutcome {
   /** For a pack: the outcome of each of its messages. */
   readonly unpacked?: readonly RecordOutcome[];
 }
+
+/** A handover is no failure, and its messages should move soon after it ends. */
+const maxHandoverRetrySeconds = 10;
 
 /** Combines a record's results. If any step needs a retry, the whole record is redelivered. */
 export function toRecordOutcome(
@@ -84,6 +88,12 @@ function needsRetry({ verdict }: Step): boolean {
 /** Returns the longest delay that any failed step needs. */
 function getRetryDelaySeconds(steps: readonly Step[], receiveCount: number): number {
   return Math.max(
-    ...steps.filter(needsRetry).map(({ seconds = getBackOffSeconds(receiveCount) }) => seconds),
+    ...steps.filter(needsRetry).map((step) => step.seconds ?? getStepBackOff(step, receiveCount)),
   );
+}
+
+function getStepBackOff({ reason, destination = "" }: Step, receiveCount: number): number {
+  if (!isFifoName(destination)) return getBackOffSeconds(receiveCount);
+  const seconds = getFifoBackOffSeconds(receiveCount);
+  return reason === "handover" ? Math.min(seconds, maxHandoverRetrySeconds) : seconds;
 }

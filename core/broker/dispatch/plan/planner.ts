@@ -1,4 +1,5 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { mapSelected } from "../../../delivery/map-selected.ts";
 import { splitComposite } from "../../../destination/composite.ts";
 import {
@@ -7,10 +8,12 @@ import {
   toDestinationKey,
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
+import { planDuringHandover } from "../../../handover/hold.ts";
+import { getPlanRoute } from "../../../handover/routes.ts";
 import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { Hash, Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
-import { findExclusiveOwner } from "../../../ownership/exclusive.ts";
+import { findExclusiveOwner, listRoutesToOwner } from "../../../ownership/exclusive.ts";
 import { isPlannedReceiver } from "../../../ownership/groups.ts";
 import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { DepthEstimates } from "../../../ports/queues.ts";
@@ -22,6 +25,7 @@ import { type FifoBlockers, planFifoRoute } from "../../../routing/fifo.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import { getReplayWindow } from "../../../routing/replay.ts";
 import {
+  keepLeastRecentlyVisited,
   listReachable,
   type Route,
   routeAroundOpenBreakers,
@@ -84,7 +88,7 @@ export async function planRoutes(
   const context = await loadContext(ports, messages, broker, now);
   const groupOwners = await loadGroupOwners(ports, context, messages);
   const planned = await planWithinLimits({ ...context, groupOwners }, messages);
-  return planned.map((entry) => attachDiagnosis(context, entry));
+  return planned.map((entry) => attachDiagnosis(context, attachGroupRoute(context, entry)));
 }
 
 /** Splits a message for a composite destination into one message per part. */
@@ -237,9 +241,11 @@ function prepareQueueRoute(
   };
   const { allConsumersExclusiveByDefault: areAllExclusive } = policy;
   const mayHaveOwner = areAllExclusive || fullView.candidates.some(({ exclusive }) => exclusive);
-  const owner =
-    mayHaveOwner &&
-    findExclusiveOwner(listReachable(message, matchingView, options), areAllExclusive);
+  const toOwner = mayHaveOwner
+    ? listRoutesToOwner(listReachable(message, matchingView, options), areAllExclusive)
+    : [];
+  const onward = keepLeastRecentlyVisited(toOwner, message, options.connectors);
+  const owner = findExclusiveOwner(onward, areAllExclusive);
   return { options, matchingView: owner ? { ...matchingView, candidates: [owner] } : matchingView };
 }
 
@@ -248,15 +254,10 @@ function routeQueueMessage(
   routable: RoutableMessage,
   fullView: DestinationView,
 ): Route {
-  const { message, arrivedAt } = routable;
+  const { message } = routable;
+  if (isFifo(message.destination))
+    return { route: "plan", plan: planFifoMessage(context, routable, fullView) };
   const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
-  if (isFifo(message.destination)) {
-    const blockers = { ...context.getBlockers(matchingView) };
-    // A message that was read from the backlog must not wait behind that backlog.
-    if (arrivedAt !== undefined) blockers.inQueue = false;
-    const plan = planFifoRoute(message, matchingView, options, blockers, context.hash);
-    return { route: "plan", plan };
-  }
   const owner = context.groupOwners?.get(message);
   if (owner === "unavailable")
     return { route: "plan", plan: { plan: "later", reason: "group-unavailable" } };
@@ -266,6 +267,47 @@ function routeQueueMessage(
     ...options,
     hasCapacity: context.getCapacity(matchingView),
   });
+}
+
+function planFifoMessage(
+  context: PlanningContext,
+  routable: RoutableMessage,
+  fullView: DestinationView,
+): Plan {
+  const { config, hash, now } = context;
+  const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
+  const { inQueue, forLinks } = context.getBlockers(matchingView);
+  const planRoute = ({ skipsBacklog }: { readonly skipsBacklog: boolean }): Plan => {
+    const blockers = { inQueue: inQueue && !skipsBacklog, forLinks };
+    return planFifoRoute(routable.message, matchingView, options, blockers, hash);
+  };
+  const { handover, candidates } = fullView;
+  // A message that was read from the backlog must not wait behind that backlog.
+  if (!handover) return planRoute({ skipsBacklog: routable.arrivedAt !== undefined });
+  const links = listOutgoingConnectors(config);
+  return planDuringHandover(routable, { handover, candidates, links, now, planRoute });
+}
+
+/** Notes where a FIFO queue's group goes now, or will go once nothing blocks it. */
+function attachGroupRoute(context: PlanningContext, planned: PlannedMessage): PlannedMessage {
+  const { message, plan } = planned;
+  if (message.destination.kind !== "queue" || !isFifo(message.destination)) return planned;
+  const view = context.views.get(toDestinationKey(message.destination));
+  if (!view) return planned;
+  const planUnblocked = (): Plan => {
+    const { matchingView, options } = prepareQueueRoute(context, planned, view);
+    const blockers = { inQueue: false, forLinks: new Map() };
+    return planFifoRoute(
+      message,
+      matchingView,
+      { ...options, spent: new Map() },
+      blockers,
+      context.hash,
+    );
+  };
+  const route = getPlanRoute(plan) ?? getPlanRoute(planUnblocked());
+  const { lateSends = 0, handover } = view;
+  return { ...planned, groupRoute: { route, lateSends, isInHandover: handover !== undefined } };
 }
 
 /**

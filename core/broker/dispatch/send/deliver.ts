@@ -11,6 +11,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { EventSender } from "../../../ports/control.ts";
 import type { MessageSender, SendResult } from "../../../ports/send.ts";
+import type { Counters } from "../../../ports/state.ts";
 import { getLinkLane, type LinkLane, type Plan } from "../../../routing/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import type {
@@ -23,6 +24,7 @@ import type {
 import { BacklogCounterError, planBacklogChecks, recoverFromCounterError } from "./backlog.ts";
 import { chooseFallback, choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { sendToTargets } from "./fan-out.ts";
+import { awaitLateSendHandovers, reportLateSends } from "./late-send.ts";
 import { encodeBatch, toOutgoingMessage, toSendRequest } from "./requests.ts";
 import { countSetAside, createSetAsideRedirect, type SetAsideRedirect } from "./set-aside.ts";
 
@@ -32,6 +34,7 @@ export interface DeliveryPorts {
   /** Sends events to the control function, which manages links, destinations and drains. */
   readonly events: EventSender;
   readonly audit: Audit<Plan>;
+  readonly counters: Counters;
   /** Returns a random id, unique to the invocation. */
   newAttempt(): string;
   readonly handlerTimeoutMs: number;
@@ -60,7 +63,7 @@ export async function deliverMessages(
   const strategy = createStrategy({ ...ports, audit }, options, log, now);
   const results = await deliverOnce(strategy, deliveries, now);
   await notifyControl(ports, results, log, now);
-  return attachFanOutParts(results, log);
+  return awaitLateSendHandovers(ports, attachFanOutParts(results, log));
 }
 
 /** A claim is the audit write before a send. Its `owner` is the SQS record being handled. */
@@ -122,7 +125,10 @@ function createStrategy(
     // After a takeover, a rejected message is set aside under the claim that it has.
     park: (delivery, sendResult) => parkDelivery(delivery) ?? setAside(delivery, sendResult),
     mayBePartlySent: ({ plan }) => plan.plan === "fan-out",
-    beforeSettle: (accepted) => runBeforeSettle(ports, options, accepted),
+    beforeSettle: async (accepted) => {
+      await reportLateSends(ports, accepted);
+      return runBeforeSettle(ports, options, accepted);
+    },
   };
 }
 

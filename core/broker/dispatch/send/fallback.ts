@@ -24,6 +24,8 @@ export function chooseFallback(
     return { ...delivery, plan: { plan: "dead-letter", reason: "too-large", why: rejection.why } };
   if (onRejection !== "hold" || plan.plan !== "hand-over" || plan.target.to !== "link")
     return undefined;
+  // During a handover, the backlog may have later messages of its group.
+  if (delivery.groupRoute?.isInHandover) return undefined;
   if (destination.kind === "queue")
     return { ...delivery, plan: { plan: "rest", destination, reason: "target-refused" } };
   // A topic message is parked for this link only. Other links have their copies, and its FIFO group

@@ -1,13 +1,14 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import type { Delivery, DeliveryResult } from "../../../delivery/deliver.ts";
 import type { FlowCause } from "../../../explain/cause.ts";
+import type { GroupRoute } from "../../../handover/late-send.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { ConsumerReport } from "../../../message/dead-letter.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
-import type { Plan, Subscriber } from "../../../routing/plan.ts";
+import type { BacklogQueue, Plan, Subscriber } from "../../../routing/plan.ts";
 
 /** A decoded message for one destination. A send to a composite produces one per part. */
 export interface RoutableMessage {
@@ -21,6 +22,8 @@ export interface RoutableMessage {
    * routes waiting messages again).
    */
   readonly arrivedAt?: number;
+  /** The destination's queue or private queue that a drain read it from. */
+  readonly heldIn?: BacklogQueue;
   /** Set if a virtual destination has just made this copy. */
   readonly isCopy?: true;
   /** Set if a consumer returned the message because it expired or used up its deliveries. */
@@ -34,6 +37,8 @@ export interface PlannedMessage extends RoutableMessage {
   readonly failing?: readonly string[];
   /** For a message that waits or that no consumer gets: why, and what to change. */
   readonly causes?: readonly FlowCause[];
+  /** Set for a message of a FIFO queue. */
+  readonly groupRoute?: GroupRoute;
 }
 
 /** A planned message with the key under which it is claimed in the audit table. */

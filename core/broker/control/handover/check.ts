@@ -1,0 +1,231 @@
+import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
+import {
+  type FormerRoute,
+  type Handover,
+  hasFormerRoute,
+  isSameRoute,
+  maxHandoverWaitMs,
+} from "../../../handover/handover.ts";
+import { isOnlyRoute } from "../../../handover/moves.ts";
+import {
+  getLinkCount,
+  getNextCheckTime,
+  getStalledMs,
+  hasSettled,
+  replaceRoute,
+  stalledAfterMs,
+  withCount,
+} from "../../../handover/progress.ts";
+import { hasSharedConsumers, toFifoRoute } from "../../../handover/routes.ts";
+import type { LinkId } from "../../../ids.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { resolvePolicy } from "../../../policy/policy.ts";
+import type { Stored } from "../../../ports/state.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { getBacklogCounterName } from "../../backlog/queues.ts";
+import { viewRows } from "../../state/rows.ts";
+import {
+  readDrainInputs,
+  requestDrainIfNeeded,
+  startDrain,
+  untrackedDrainOptions,
+} from "../drain/scheduler.ts";
+import type { ControlPorts } from "../shared/types.ts";
+import { type CountEvent, canCountOver, continueCount, startCount } from "./count.ts";
+import { reportAbandoned, reportResumed, reportStalled } from "./report.ts";
+
+interface Check {
+  readonly ports: ControlPorts;
+  readonly broker: BrokerRecord;
+  readonly view: DestinationView;
+  readonly handover: Handover;
+  readonly now: number;
+}
+
+/** The clocks of SQS and of this function differ a little. */
+const earlyCheckMs = 1_000;
+
+/**
+ * Checks the first stage of a FIFO queue's handover. It moves the messages of departed consumers,
+ * removes the routes that are empty, and ends the handover when none is left.
+ *
+ * Crash window: if the next check or the backlog's drain is not requested, the tick requests it.
+ */
+export async function checkHandover(
+  ports: ControlPorts,
+  broker: BrokerRecord,
+  key: DestinationKey,
+  now: number,
+): Promise<void> {
+  const stored = await viewRows(ports.stateStore).read(key);
+  const previous = stored?.value.handover;
+  // An early check is a duplicate. Dropping it keeps one sequence of checks for each handover.
+  if (!stored || !previous || now < previous.checkAt - earlyCheckMs) return;
+  const checkAt = getNextCheckTime(previous, now);
+  let handover: Handover | undefined = { ...previous, checkAt };
+  for (const route of previous.stages[0] ?? []) {
+    if (!handover) break;
+    const updated = await checkRoute({ ports, broker, view: stored.value, handover, now }, route);
+    handover = replaceRoute(handover, route, updated);
+  }
+  handover &&= await scanPeerBacklog(ports, stored, handover, now);
+  await storeHandover(ports, stored, handover, now);
+  if (!handover) return;
+  const delaySeconds = Math.ceil((checkAt - now) / 1_000);
+  await ports.events.send([
+    { to: ports.identity.self, event: { event: "handover", destination: key }, delaySeconds },
+  ]);
+}
+
+/** Continues a count of the messages behind a link, and records it if this broker asked for it. */
+export async function handleHandoverCount(
+  ports: ControlPorts,
+  broker: BrokerRecord,
+  event: CountEvent,
+  now: number,
+): Promise<void> {
+  if (event.path.length > 0) return continueCount(ports, broker, event);
+  const stored = await viewRows(ports.stateStore).read(event.destination);
+  const handover = stored?.value.handover;
+  if (!stored || handover?.changedAt !== event.changedAt) return;
+  const route = handover.stages[0]?.find(
+    (former) => former.to === "link" && former.link === event.visited[0],
+  );
+  if (!route) return;
+  const count = getLinkCount(event, route, handover, now);
+  const updated = await recordCount({ ports, view: stored.value, now }, route, count);
+  if (updated !== route)
+    await storeHandover(ports, stored, replaceRoute(handover, route, updated), now);
+}
+
+/** Returns the route with its progress, or undefined if the handover no longer waits for it. */
+async function checkRoute(check: Check, route: FormerRoute): Promise<FormerRoute | undefined> {
+  const { ports, broker, view, handover, now } = check;
+  const policy = resolvePolicy(broker.slice.destinationPolicies ?? [], view.destination);
+  if (isOnlyRoute(route, view.candidates, policy)) return undefined;
+  if (!hasSettled(handover, now)) return route;
+  const checked = await countRoute(check, route);
+  if (!checked) return undefined;
+  // Without a consumer, waiting delays nobody. Messages at a peer are safe in its backlog.
+  if (view.candidates.length === 0 && route.to === "link") return checked;
+  const stalledMs = getStalledMs(checked, now);
+  if (stalledMs >= maxHandoverWaitMs || hasNowhereToHold(check)) {
+    await reportAbandoned(ports, view, checked, now);
+    return undefined;
+  }
+  if (stalledMs >= stalledAfterMs) await reportStalled(ports, view, checked, now);
+  return checked;
+}
+
+function countRoute(check: Check, route: FormerRoute): Promise<FormerRoute | undefined> {
+  if (route.to === "link") return checkLink(check, route);
+  return route.to === "private" ? checkPrivateQueue(check, route) : checkOwnQueue(check, route);
+}
+
+/**
+ * A connected consumer finishes its own messages. If a drain took some, the consumer could receive
+ * the next ones before the new consumer has handled those. Only a stalled consumer gets a drain.
+ */
+async function checkPrivateQueue(
+  check: Check,
+  route: FormerRoute & { readonly queue: string },
+): Promise<FormerRoute | undefined> {
+  const { ports, view, now } = check;
+  const queue = { to: "private", queue: route.queue } as const;
+  const { all, visible } = await ports.depths.read(queue);
+  const counted = await recordCount(check, route, all);
+  if (!counted) return undefined;
+  const isConnected = view.candidates.some((other) => isSameRoute(toFifoRoute(other), route));
+  if (visible > 0 && (!isConnected || getStalledMs(counted, now) >= stalledAfterMs))
+    await startDrain(ports, queue, untrackedDrainOptions, now);
+  return counted;
+}
+
+/**
+ * Waits for the consumers of the destination's own queue, or for its drain if other routes must
+ * follow it. Otherwise its messages become an ordinary backlog, which later messages wait behind.
+ */
+async function checkOwnQueue(check: Check, route: FormerRoute): Promise<FormerRoute | undefined> {
+  const { ports, view, handover, now } = check;
+  const queue = { to: "queue", destination: view.destination } as const;
+  const counted = await recordCount(check, route, (await ports.depths.read(queue)).all);
+  const isRead = hasSharedConsumers(view.candidates);
+  if (isRead && (!counted || getStalledMs(counted, now) < stalledAfterMs)) return counted;
+  // Messages that were sent for the queue's consumers are not in the backlog counter yet.
+  await ports.counters.add(getBacklogCounterName(queue), 1);
+  if (isRead || view.candidates.length === 0 || handover.stages.flat().length === 1)
+    return undefined;
+  if (counted) await requestDrainIfNeeded(ports, queue, now);
+  return counted;
+}
+
+/** The count arrives later, as an event. A peer that is down or too old cannot take part. */
+async function checkLink(
+  { ports, broker, view, handover, now }: Check,
+  route: FormerRoute & { readonly link: LinkId },
+): Promise<FormerRoute | undefined> {
+  const isDown = view.outages?.some(
+    ({ link, outage }) => link === route.link && outage === "failing",
+  );
+  if (isDown || !canCountOver(broker, route.link)) return undefined;
+  await startCount(ports, broker, toDestinationKey(view.destination), route.link, handover);
+  return { progressAt: now, ...route };
+}
+
+/**
+ * Once only links remain, one drain moves the peers' messages out of the backlog. Those peers may
+ * be waiting for the messages while this broker waits for the peers.
+ */
+async function scanPeerBacklog(
+  ports: ControlPorts,
+  { value: { destination, candidates }, revision }: Stored<DestinationView>,
+  handover: Handover,
+  now: number,
+): Promise<Handover> {
+  const { peerBacklog, stages } = handover;
+  if (!peerBacklog || candidates.length === 0) return handover;
+  if (stages.flat().some(({ to }) => to !== "link")) return handover;
+  const queue = { to: "queue", destination } as const;
+  const { scanFrom = revision } = peerBacklog;
+  const { stored, counter } = await readDrainInputs(ports, queue);
+  const { round: scan, dueAt = 0 } = stored?.value ?? {};
+  const isDone = scan && scan.viewRevision >= scanFrom && !scan.behind && dueAt <= now;
+  if (isDone) return { ...handover, peerBacklog: undefined };
+  // Each scan uses up a receive of the messages that stay.
+  if (now < handover.holdsAtSourceUntil)
+    await startDrain(ports, queue, { counter, viewRevision: revision }, now);
+  return { ...handover, peerBacklog: { scanFrom } };
+}
+
+async function recordCount(
+  { ports, view, now }: Pick<Check, "ports" | "view" | "now">,
+  route: FormerRoute,
+  count: number,
+): Promise<FormerRoute | undefined> {
+  const counted = count > 0 ? withCount(route, count, now) : undefined;
+  if (counted !== route && getStalledMs(route, now) >= stalledAfterMs)
+    await reportResumed(ports, view, route);
+  return counted;
+}
+
+/** Later messages may no longer wait at their source, and the backlog cannot keep them back. */
+function hasNowhereToHold({ view, handover, now }: Check): boolean {
+  if (now < handover.holdsAtSourceUntil) return false;
+  return hasSharedConsumers(view.candidates) || hasFormerRoute(handover, "queue");
+}
+
+async function storeHandover(
+  ports: ControlPorts,
+  stored: Stored<DestinationView>,
+  handover: Handover | undefined,
+  now: number,
+): Promise<void> {
+  const { handover: _, ...view } = stored.value;
+  await viewRows(ports.stateStore).write(
+    stored.id,
+    handover ? { ...view, handover } : view,
+    stored,
+  );
+  if (!handover)
+    await requestDrainIfNeeded(ports, { to: "queue", destination: view.destination }, now);
+}

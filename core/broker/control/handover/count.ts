@@ -1,0 +1,173 @@
+import type { BrokerConfig, NetworkConnector } from "../../../config/broker-config.ts";
+import {
+  findOutgoingConnector,
+  listOutgoingConnectors,
+} from "../../../config/outgoing-connectors.ts";
+import { getBrokerAddresses } from "../../../destination/addresses.ts";
+import type { DestinationKey } from "../../../destination/destination.ts";
+import {
+  type FifoRoute,
+  getRouteKey,
+  type Handover,
+  hasFormerRoute,
+} from "../../../handover/handover.ts";
+import { listReceivers } from "../../../handover/moves.ts";
+import { hasSharedConsumers, toFifoRoute } from "../../../handover/routes.ts";
+import type { BrokerId, LinkId } from "../../../ids.ts";
+import type { ControlEvent } from "../../../model/events.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { resolvePolicy } from "../../../policy/policy.ts";
+import { countHopsUsed, getHopLimit } from "../../../routing/hops.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { getFifoUndeliveredQueue } from "../../backlog/queues.ts";
+import { viewRows } from "../../state/rows.ts";
+import type { ControlPorts } from "../shared/types.ts";
+
+/*
+ * A count finds how many messages of a FIFO queue are still behind a link. One event visits each
+ * broker that they can reach, depth first, and returns with the total. It reads queues in the order
+ * in which messages pass through them, so a moving message cannot slip past it. No broker stores
+ * anything: if the event is lost, the handover's next check starts another.
+ */
+
+export type CountEvent = Extract<ControlEvent, { event: "handover-count" }>;
+
+/** Whether the link exists and its peer has announced that it takes part in counts. */
+export function canCountOver(
+  { slice: config, handoverLinks = [] }: BrokerRecord,
+  link: LinkId,
+): boolean {
+  return handoverLinks.includes(link) && findOutgoingConnector(config, link) !== undefined;
+}
+
+export function startCount(
+  ports: ControlPorts,
+  { slice: config }: BrokerRecord,
+  destination: DestinationKey,
+  link: LinkId,
+  { changedAt }: Handover,
+): Promise<void> {
+  return sendOver(ports, config, link, {
+    event: "handover-count",
+    destination,
+    changedAt,
+    path: [],
+    visited: [],
+    count: 0,
+    inbound: 0,
+  });
+}
+
+/** Adds this broker's messages on arrival, then sends the event over the next link or back. */
+export async function continueCount(
+  ports: ControlPorts,
+  broker: BrokerRecord,
+  { isReturning, ...event }: CountEvent,
+): Promise<void> {
+  const { slice: config } = broker;
+  const path = event.path.flatMap((id) => config.connectors.filter(({ link }) => link === id));
+  const inbound = path.at(-1);
+  if (!inbound || inbound.link !== event.path.at(-1) || inbound.to !== config.broker) return;
+  const totals = { count: event.count, inbound: event.inbound };
+  if (!isReturning) totals.inbound += await countInbound(ports, config, inbound);
+
+  const upstream = path.map(({ from }) => from);
+  // A broker that the messages have returned to is being counted already.
+  const view = upstream.includes(config.broker)
+    ? undefined
+    : (await viewRows(ports.stateStore).read(event.destination))?.value;
+  const routes = view ? listOnwardRoutes(config, view, upstream) : [];
+  if (view && !isReturning) totals.count += await countLocalQueues(ports, view, routes);
+
+  const next = routes
+    .flatMap((route) => (route.to === "link" ? [route.link] : []))
+    .find((link) => !event.visited.includes(link) && canCountOver(broker, link));
+  if (next) return sendOver(ports, config, next, { ...event, ...totals });
+  const back = { ...event, ...totals, path: event.path.slice(0, -1), isReturning: true } as const;
+  await ports.events.send([{ to: inbound.from, event: back }]);
+}
+
+async function sendOver(
+  { depths, events }: ControlPorts,
+  config: BrokerConfig,
+  link: LinkId,
+  event: CountEvent,
+): Promise<void> {
+  const connector = findOutgoingConnector(config, link);
+  if (!connector) return;
+  const { all: parked } = await depths.read(getFifoUndeliveredQueue(link));
+  const { path, visited, count } = event;
+  await events.send([
+    {
+      to: connector.to,
+      event: {
+        ...event,
+        path: [...path, link],
+        visited: [...visited, link],
+        count: count + parked,
+      },
+    },
+  ]);
+}
+
+/** Lists where this broker may have put the messages that came through the `upstream` brokers. */
+function listOnwardRoutes(
+  config: BrokerConfig,
+  { destination, candidates, handover }: DestinationView,
+  upstream: readonly BrokerId[],
+): FifoRoute[] {
+  const policy = resolvePolicy(config.destinationPolicies ?? [], destination);
+  const outgoing = listOutgoingConnectors(config);
+  const linksBack = outgoing.filter(({ to }) => upstream.includes(to)).map(({ link }) => link);
+  const hopsUsed = countHopsUsed({ destination }, config.broker, upstream, config.connectors);
+  const tooFar = outgoing.filter((other) => hopsUsed >= getHopLimit(other)).map(({ link }) => link);
+  const onward = listReceivers(candidates, [...linksBack, ...tooFar], policy);
+  const back = candidates.filter((other) => other.to === "link" && linksBack.includes(other.link));
+  // Without any candidate, the messages wait for the next consumer, wherever it starts.
+  const hasWayBack = candidates.length === 0 ? outgoing.length > 0 : back.length > 0;
+  const mayReplay = policy.replayWhenNoConsumers && onward.length === 0 && hasWayBack;
+  const current = (mayReplay ? back : onward).map(toFifoRoute);
+  const former = (handover?.stages.flat() ?? []).filter(
+    (route) => route.to !== "link" || mayReplay || !linksBack.includes(route.link),
+  );
+  const routes = [...current, ...former].filter(({ to }) => to !== "queue");
+  // Nobody should wait for a backlog that cannot move. Counting one that waits for a link, and
+  // has only this broker's own messages, could make two brokers wait for each other.
+  const canMove = onward.length > 0 || mayReplay;
+  const waitsForLink =
+    handover !== undefined &&
+    hasFormerRoute(handover, "link") &&
+    !handover.peerBacklog &&
+    !hasFormerRoute(handover, "queue") &&
+    !hasSharedConsumers(candidates);
+  if (canMove && !waitsForLink) routes.push({ to: "queue" });
+  return [...new Map(routes.map((route) => [getRouteKey(route), route])).values()];
+}
+
+/** Messages move between the backlog and private queues in both directions, so it reads twice. */
+async function countLocalQueues(
+  { depths }: ControlPorts,
+  { destination }: DestinationView,
+  routes: readonly FifoRoute[],
+): Promise<number> {
+  const queues = routes.flatMap((route) => {
+    if (route.to === "link") return [];
+    return route.to === "queue" ? ({ to: "queue", destination } as const) : route;
+  });
+  const readTotal = async (): Promise<number> => {
+    const counts = await Promise.all(queues.map((queue) => depths.read(queue)));
+    return counts.reduce((sum, { all }) => sum + all, 0);
+  };
+  return (await readTotal()) || readTotal();
+}
+
+async function countInbound(
+  { depths, identity }: ControlPorts,
+  config: BrokerConfig,
+  { from, name }: NetworkConnector,
+): Promise<number> {
+  const location = config.brokers.find(({ id }) => id === config.broker);
+  if (!location) return 0;
+  const { inboundQueue } = getBrokerAddresses(config.network, location, identity.hash);
+  return depths.messagesIn(inboundQueue(from, name, true));
+}

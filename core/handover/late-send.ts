@@ -1,0 +1,31 @@
+import type { DestinationKey } from "../destination/destination.ts";
+import type { Plan } from "../routing/plan.ts";
+import { type FifoRoute, isSameRoute } from "./handover.ts";
+import { getPlanRoute, hasNoReceiver } from "./routes.ts";
+
+/*
+ * After a crash, dispatch repeats a send with the plan in the message's claim, minutes later. If the
+ * group has moved meanwhile, this is a late send: it puts a message on a route whose handover has
+ * ended. That route then needs another handover before the group's next message is routed.
+ */
+
+/** What the view said when a message of a FIFO queue was planned. */
+export interface GroupRoute {
+  /** Where the group goes once nothing blocks it. Undefined if it has no receiver. */
+  readonly route: FifoRoute | undefined;
+  /** The value of the late-send counter that control has acted on. */
+  readonly lateSends: number;
+  readonly isInHandover: boolean;
+}
+
+/** Returns the route that the plan used, if the group has left it. */
+export function findLateRoute(sent: Plan, { route }: GroupRoute): FifoRoute | undefined {
+  if (hasNoReceiver(sent)) return route && route.to !== "queue" ? { to: "queue" } : undefined;
+  const used = getPlanRoute(sent);
+  return used && !(route && isSameRoute(used, route)) ? used : undefined;
+}
+
+/** Names the counter of a destination's late sends. The name is stored and cannot change. */
+export function getLateSendCounterName(destination: DestinationKey): string {
+  return `late#${destination}`;
+}

@@ -1,0 +1,62 @@
+import { viewPropagationMs } from "../config/timing.ts";
+import { type FormerRoute, type Handover, isSameRoute } from "./handover.ts";
+
+/** Lets dispatch finish the sends that it planned before the change. */
+const settleMs = 2 * viewPropagationMs;
+const minCheckIntervalMs = 2_000;
+const maxCheckIntervalMs = 20_000;
+const maxTransitMs = 300_000;
+
+/** After this long without progress, `status` reports the route and its consumer gets help. */
+export const stalledAfterMs = 120_000;
+
+/** Whether an empty route can be trusted to stay empty. */
+export function hasSettled({ changedAt }: Handover, now: number): boolean {
+  return now >= changedAt + settleMs;
+}
+
+/** Checks become rarer as a handover goes on. */
+export function getNextCheckTime({ changedAt }: Handover, now: number): number {
+  const intervalMs = Math.min((now - changedAt) / 8, maxCheckIntervalMs);
+  return now + Math.max(intervalMs, minCheckIntervalMs);
+}
+
+/** Records how many messages a check found. Only a new minimum counts as progress. */
+export function withCount(route: FormerRoute, count: number, now: number): FormerRoute {
+  if (route.remaining !== undefined && count >= route.remaining) return route;
+  return { ...route, remaining: count, progressAt: now };
+}
+
+/**
+ * Returns how many messages a link's count stands for. All FIFO destinations share its inbound
+ * queue, so a busy one is never empty. It is disregarded once it has grown, which shows other
+ * traffic, and SQS has had time to redeliver the messages of a crashed invocation.
+ */
+export function getLinkCount(
+  { count, inbound }: { readonly count: number; readonly inbound: number },
+  { remaining }: FormerRoute,
+  { changedAt }: Handover,
+  now: number,
+): number {
+  const hasGrown = remaining !== undefined && inbound > remaining;
+  return count === 0 && hasGrown && now >= changedAt + maxTransitMs ? 0 : count + inbound;
+}
+
+export function getStalledMs({ progressAt }: FormerRoute, now: number): number {
+  return now - (progressAt ?? now);
+}
+
+/**
+ * Replaces a route of the first stage, or removes it if `updated` is undefined. Returns undefined
+ * when no former route is left, which ends the handover.
+ */
+export function replaceRoute(
+  handover: Handover,
+  route: FormerRoute,
+  updated: FormerRoute | undefined,
+): Handover | undefined {
+  const [first = [], ...later] = handover.stages;
+  const routes = first.flatMap((other) => (isSameRoute(other, route) ? (updated ?? []) : other));
+  const stages = routes.length > 0 ? [routes, ...later] : later;
+  return stages.length > 0 ? { ...handover, stages } : undefined;
+}

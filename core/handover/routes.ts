@@ -1,0 +1,30 @@
+import type { Plan, Reason } from "../routing/plan.ts";
+import type { Candidate } from "../routing/view.ts";
+import type { FifoRoute } from "./handover.ts";
+
+export function toFifoRoute(candidate: Candidate): FifoRoute {
+  if (candidate.to === "link") return { to: "link", link: candidate.link };
+  return candidate.to === "private" ? { to: "private", queue: candidate.queue } : { to: "queue" };
+}
+
+/** Returns undefined if the plan gives the message to no consumer or link. */
+export function getPlanRoute(plan: Plan): FifoRoute | undefined {
+  if (plan.plan === "park") return { to: "link", link: plan.link };
+  if (plan.plan !== "hand-over") return undefined;
+  const { target } = plan;
+  if (target.to === "link") return { to: "link", link: target.link };
+  if (target.to === "queue") return { to: "queue" };
+  return target.to === "private" ? target : undefined;
+}
+
+const noReceiverReasons: readonly Reason[] = ["no-consumer", "already-visited", "ttl-spent"];
+
+/** Whether the plan holds a message in the backlog because it can reach no consumer. */
+export function hasNoReceiver({ plan, reason }: Plan): boolean {
+  return plan === "rest" && noReceiverReasons.includes(reason);
+}
+
+/** Whether local consumers read the destination's own SQS queue, which also holds its backlog. */
+export function hasSharedConsumers(candidates: readonly Candidate[]): boolean {
+  return candidates.some(({ to }) => to === "consumers");
+}

@@ -1,0 +1,280 @@
+import { describe, expect, test, vi } from "vitest";
+import { checkHealth } from "../../../../core/broker/health/check.ts";
+import type { Message } from "../../../../core/message/message.ts";
+import type { ConsumerOptions } from "../../../support/simulator/client.ts";
+import { Crash } from "../../../support/simulator/disturbance.ts";
+import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
+import { chain, mesh, networkOf, pair } from "../../../support/simulator/topologies.ts";
+
+const second = 1_000;
+const minute = 60 * second;
+const queue = "queue://orders.fifo";
+const exclusive = { exclusive: true } as const;
+const prefetching = { prefetchSize: 5 };
+const shared = {};
+
+/** A network whose consumers take a second per message, and write to one log. */
+async function createScene(ways = pair, policy: object = { replayWhenNoConsumers: true }) {
+  const broker = {
+    queues: ["orders.fifo"],
+    destinationPolicies: [{ destination: queue, ...policy }],
+  };
+  const brokers = Object.fromEntries(
+    [..."abc"].filter((id) => ways.includes(id)).map((id) => [id, broker]),
+  );
+  const net = await simulate(networkOf(ways, { networkTTL: 3 }, { brokers }));
+  const handled: string[] = [];
+  const handle = async ({ body }: Message) => {
+    handled.push(body.type === "text" ? body.text : "");
+    return "done" as const;
+  };
+  const connect = async (at: string, options: ConsumerOptions) => {
+    const client = net.connect(at);
+    await client.consume(queue, options, { acks: true, delayMs: second, handle });
+    return client;
+  };
+  const open = async (at: string, options: ConsumerOptions) => {
+    const client = await connect(at, options);
+    await net.run(30 * second);
+    return client;
+  };
+  return { net, handled, connect, open };
+}
+
+type Scene = Awaited<ReturnType<typeof createScene>>;
+
+/** Sends messages one by one, so that the producer is active throughout a handover. */
+async function keepSending(net: SimulatedNetwork, texts: readonly string[], gapMs = 500) {
+  for (const text of texts) {
+    net.sendInOrder("a", queue, [text]);
+    await net.run(gapMs);
+  }
+}
+
+async function listFaults(net: SimulatedNetwork, at: string): Promise<string> {
+  return JSON.stringify(await checkHealth({ stateStore: net.broker(at).stateStore }, net.now()));
+}
+
+const sent = bodies("g", 30);
+const places = [
+  { old: "a", next: "a", ways: pair },
+  { old: "b", next: "b", ways: pair },
+  { old: "a", next: "b", ways: pair },
+  { old: "b", next: "a", ways: pair },
+  { old: "c", next: "a", ways: chain(3) },
+  { old: "c", next: "b", ways: chain(3) },
+  { old: "b", next: "c", ways: mesh(3) },
+];
+
+describe.for(places)("a group from a that moves from $old to $next ($ways)", (place) => {
+  const { old, next, ways } = place;
+
+  /** Lets the old consumer handle three of ten messages. The rest are sent after the change. */
+  async function sendAround({ net, handled }: Scene, change: () => Promise<unknown>) {
+    net.sendInOrder("a", queue, sent.slice(0, 10));
+    await net.run(2 * second);
+    expect(handled).toEqual(sent.slice(0, 3));
+    await change();
+    await keepSending(net, sent.slice(10));
+  }
+
+  async function expectOrder({ net, handled }: Scene) {
+    await net.run(minute);
+    expect([handled, net.problems()]).toEqual([sent, []]);
+  }
+
+  test("stays in order when the exclusive owner closes", async () => {
+    const scene = await createScene(ways);
+    const owner = await scene.open(old, exclusive);
+    await scene.open(next, exclusive);
+    await sendAround(scene, owner.close);
+    await expectOrder(scene);
+  });
+
+  test("stays in order when the owner crashes, and the producer sends until its lease ends", async () => {
+    const { net, handled, open } = await createScene(ways);
+    const owner = await open(old, exclusive);
+    await open(next, exclusive);
+    owner.goSilent();
+    const many = bodies("g", 100);
+    await keepSending(net, many, 3 * second);
+    await net.run(2 * minute);
+    expect(handled).toEqual(many);
+  });
+
+  test.for([
+    { kind: "private", options: prefetching },
+    { kind: "shared", options: shared },
+  ])("stays in order when a higher priority with a $kind queue arrives", async ({ options }) => {
+    const scene = await createScene(ways);
+    await scene.open(old, old === next ? prefetching : options);
+    await sendAround(scene, () => scene.connect(next, { ...options, priority: 5 }));
+    await expectOrder(scene);
+  });
+
+  test.for([
+    { kind: "private", options: prefetching },
+    { kind: "shared", options: shared },
+  ])("stays in order when a consumer with a $kind queue starts later", async ({ options }) => {
+    const scene = await createScene(ways);
+    const first = await scene.open(old, prefetching);
+    await sendAround(scene, first.close);
+    await scene.open(next, options);
+    await expectOrder(scene);
+  });
+});
+
+describe.for(["a", "b"])("with consumers at %s", (at) => {
+  test("groups stay in order while consumers with private queues join and leave", async () => {
+    const { net, handled, open, connect } = await createScene();
+    const groups = bodies("g", 6).map((name) => name.replace("-", ""));
+    const round = (from: number) =>
+      [from, from + 1, from + 2].flatMap((n) => groups.map((group) => `${group}-${n}`));
+    const first = await open(at, prefetching);
+    await keepSending(net, round(0), 100);
+    const joined = await connect(at, prefetching);
+    await keepSending(net, round(3));
+    const remote = await connect(at === "a" ? "b" : "a", prefetching);
+    await keepSending(net, round(6));
+    await net.run(minute);
+    await keepSending(net, round(9), 100);
+    await first.close();
+    await keepSending(net, round(12));
+    await net.run(2 * minute);
+    for (const group of groups)
+      expect(handled.filter((body) => body.startsWith(group))).toEqual(bodies(group, 15));
+    expect(joined.received.length + remote.received.length).toBeGreaterThan(18);
+  });
+
+  test("a group waits for the message that a crashed owner had in flight", async () => {
+    const { net, handled, open } = await createScene();
+    const owner = net.connect(at);
+    await owner.consume(queue, exclusive, {
+      acks: true,
+      handle: async () => ({ later: 5 * minute }),
+    });
+    await net.run(30 * second);
+    await open("a", exclusive);
+    net.sendInOrder("a", queue, sent.slice(0, 10));
+    await net.run(second);
+    owner.goSilent();
+    await keepSending(net, sent.slice(10), 20 * second);
+    await net.run(minute);
+    expect(handled).toEqual(sent);
+  });
+
+  test("a group stays in order when the successor leaves during the handover", async () => {
+    const { net, handled, open } = await createScene();
+    const [owner, successor] = [await open(at, exclusive), await open(at, exclusive)];
+    await open("a", exclusive);
+    net.sendInOrder("a", queue, sent.slice(0, 10));
+    await net.run(2 * second);
+    await owner.close();
+    await keepSending(net, sent.slice(10, 14));
+    await successor.close();
+    await keepSending(net, sent.slice(14));
+    await net.run(minute);
+    expect(handled).toEqual(sent);
+  });
+
+  test("a group stays in order when a crashed send is repeated after the handover", async () => {
+    const { net, handled, open } = await createScene();
+    const owner = await open(at, exclusive);
+    owner.pause();
+    vi.spyOn(net.broker("a").ports.targets, "sendBatch").mockRejectedValueOnce(new Crash("send"));
+    net.sendInOrder("a", queue, sent.slice(0, 1));
+    await net.run(second);
+    await open("a", { ...exclusive, priority: 5 });
+    await keepSending(net, sent.slice(1, 5));
+    await net.run(5 * minute);
+    expect(handled).toEqual([]);
+    owner.resume();
+    await net.run(2 * minute);
+    expect(handled).toEqual(sent.slice(0, 5));
+  });
+});
+
+test("a displaced owner that has stopped reading loses its messages after two minutes", async () => {
+  const { net, handled, open } = await createScene();
+  (await open("a", exclusive)).pause();
+  net.sendInOrder("a", queue, sent.slice(0, 10));
+  await net.run(second);
+  await open("a", { ...exclusive, priority: 5 });
+  await keepSending(net, sent.slice(10));
+  expect(handled).toEqual([]);
+  await net.run(3 * minute);
+  expect([handled, await listFaults(net, "a")]).toEqual([sent, expect.not.stringContaining(queue)]);
+});
+
+test("a handover that makes no progress is reported, and stops waiting after ten minutes", async () => {
+  const { net, handled, open } = await createScene();
+  const owner = net.connect("a");
+  await owner.consume(queue, exclusive, { acks: false, reads: false, atMost: 1 });
+  await net.run(second);
+  net.sendInOrder("a", queue, ["stuck-0"]);
+  await net.run(second);
+  await open("a", { ...exclusive, priority: 5 });
+  net.sendInOrder("a", queue, ["g-0"]);
+  await net.run(2 * minute);
+  expect([handled, await listFaults(net, "a")]).toEqual([
+    [],
+    expect.stringContaining(`holds the messages of ${queue}`),
+  ]);
+  await net.run(9 * minute);
+  expect([handled, await listFaults(net, "a")]).toEqual([
+    ["g-0"],
+    expect.stringContaining(`stopped waiting for the former consumer of ${queue}`),
+  ]);
+});
+
+test("without replay, new messages do not wait for those that cannot return", async () => {
+  const { net, handled, open } = await createScene(pair, {});
+  const owner = await open("b", exclusive);
+  await open("a", exclusive);
+  owner.pause();
+  net.sendInOrder("a", queue, ["g-0"]);
+  await net.run(second);
+  await owner.close();
+  await net.run(second);
+  net.sendInOrder("a", queue, ["g-1"]);
+  await net.run(20 * second);
+  expect([handled, net.depth("b", queue)]).toEqual([["g-1"], 1]);
+});
+
+test("a peer that does not announce handover counts is neither asked nor waited for", async () => {
+  const { net, handled, open } = await createScene();
+  const { events } = net.broker("b").control;
+  const { send } = events;
+  const peerEvents = vi.spyOn(events, "send").mockImplementation((outgoing) =>
+    send(
+      outgoing.map(({ event, ...rest }) => ({
+        ...rest,
+        event:
+          event.event === "hello-answer"
+            ? { ...event, countsHandovers: undefined as never }
+            : event,
+      })),
+    ),
+  );
+  (await open("b", prefetching)).pause();
+  net.sendInOrder("a", queue, ["g-0"]);
+  await net.run(2 * minute);
+  await open("a", { ...prefetching, priority: 5 });
+  net.sendInOrder("a", queue, ["g-1"]);
+  await net.run(second);
+  expect(handled).toEqual(["g-1"]);
+  const answers = peerEvents.mock.calls
+    .flat(2)
+    .filter(({ to, event }) => to === "a" && event.event === "handover-count" && event.isReturning);
+  expect(answers).toEqual([]);
+});
+
+test("a standby that joins or leaves delays no message", async () => {
+  const { net, handled, open, connect } = await createScene();
+  await open("a", exclusive);
+  const standby = await connect("b", exclusive);
+  await keepSending(net, ["g-0"], second);
+  await standby.close();
+  await keepSending(net, ["g-1"], second);
+  expect(handled).toEqual(["g-0", "g-1"]);
+});
