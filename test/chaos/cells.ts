@@ -31,6 +31,8 @@ function combineCells(paths: readonly string[], modes: readonly Mode[]): Cell[] 
 
 export const networkCells = combineCells(networkPaths, networkModes);
 export const orderedCells = combineCells(orderedPaths, networkModes);
+/** A FIFO queue whose groups change their consumer. */
+export const takeoverCells = combineCells(["fifo-takeover"], networkModes);
 export const bridgeCells = combineCells(bridgePaths, bridgeModes);
 /** A mesh of bridges uses route claims or fixed routes. */
 export const meshCells = combineCells(
@@ -41,6 +43,7 @@ export const meshCells = combineCells(
 const names: readonly Cell[] = [
   ...networkCells,
   ...orderedCells,
+  ...takeoverCells,
   ...bridgeCells,
   ...meshCells,
   ...embeddedCells,

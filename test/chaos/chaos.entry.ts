@@ -3,7 +3,9 @@ import { parseArgs } from "node:util";
 import { parseWholeNumber } from "../support/histories/whole-number.ts";
 import {
   expectedEmbedded,
+  expectedFifoRows,
   expectedRows,
+  fifoCoverageRuns,
   fullCoverageEmbeddedRuns,
   fullCoverageRuns,
 } from "./coverage.ts";
@@ -21,7 +23,11 @@ test/chaos/windows.ts lists the permitted causes of duplicates.
 
 Prints a JSON report. Exits with code 1 if an invariant is violated. With at least ${fullCoverageRuns}
 runs (${fullCoverageEmbeddedRuns} embedded), also exits with code 1 if an expected combination of fault,
-port and path never occurred.
+port and path never occurred. FIFO packs and takeovers must occur within ${fifoCoverageRuns} runs.
+
+A takeover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
+it stopped waiting for a former consumer, the scenario's order is not checked. The report counts
+these as "abandoned handover".
 
 Embedded scenarios use the real handlers, clients and adapters, with two regions and a
 queue-to-queue JMS bridge. They inject these faults:
@@ -36,11 +42,12 @@ Only the simulator covers clock jumps, table restores, removed connectors and qu
 clients, native SNS subscribers, unavailable bridge targets, other delivery modes, FIFO topics
 and more than two brokers.
 
-  --runs N      number of runs, each with a network, a bridge and a mesh scenario (default: 300)
+  --runs N      number of runs, each with a network, takeover, bridge and mesh scenario
+                (default: 300)
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
   --embedded M  number of embedded scenarios, which also depend on timing (default: runs / 500)
   --workers W   number of worker threads (default: 1)
-  --story BODY  trace this message through the seed's network scenario, call by call
+  --story BODY  trace this message through the seed's scenario, call by call
   --help        show this help`;
 
 function readOptions() {
@@ -92,6 +99,7 @@ try {
       runs: 0,
     });
     const expected = [
+      ...(runs >= fifoCoverageRuns ? expectedFifoRows : []),
       ...(runs >= fullCoverageRuns ? expectedRows : []),
       ...(embedded >= fullCoverageEmbeddedRuns ? expectedEmbedded : []),
     ];

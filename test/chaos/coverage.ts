@@ -9,6 +9,7 @@ import {
   type NetworkPath,
   networkCells,
   orderedCells,
+  takeoverCells,
 } from "./cells.ts";
 import { gatewayFaults } from "./embedded/gateway-faults.ts";
 import { outageKinds } from "./embedded/peer-outages.ts";
@@ -206,3 +207,12 @@ export const fullCoverageEmbeddedRuns = 20;
 export const expectedEmbedded = listRows(embeddedFaults);
 
 export const expectedRows = listRows(faults);
+
+/** The number of runs in which FIFO packs and takeovers must have occurred. */
+export const fifoCoverageRuns = 200;
+export const expectedFifoRows = listRows([
+  ["takeover", ["one broker", "across a link"], takeoverCells],
+  // Only audited messages are packed.
+  ["pack accepted", ["batch", "pass"], inMode(takeoverCells, "audited")],
+  ["pack in doubt", ["batch"], inMode(takeoverCells, "audited")],
+]);

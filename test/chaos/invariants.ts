@@ -16,7 +16,7 @@ export interface ScenarioResult {
   readonly inspectionErrors?: readonly string[];
 }
 
-export type ScenarioKind = "network" | "bridge" | "mesh" | "embedded";
+export type ScenarioKind = "network" | "takeover" | "bridge" | "mesh" | "embedded";
 
 export interface Violation {
   readonly law: string;

@@ -61,10 +61,14 @@ function selectPermittedWindows(
 
 /**
  * Duplicates cannot be bounded in these cells. Bridge resends are not tracked, and topic messages
- * also arrive through SNS retries and through other brokers.
+ * also arrive through SNS retries and through other brokers. After a takeover, each retry can take
+ * another route.
  */
 function hasNoBound(cell: Cell): boolean {
-  return getMode(cell) === "DUPLICATES_OK" || cell === "topic.unaudited";
+  return (
+    getMode(cell) === "DUPLICATES_OK" ||
+    ["topic.unaudited", "fifo-takeover.unaudited"].includes(cell)
+  );
 }
 
 const newIdWindows: readonly Window[] = ["producer-sent-again", "moved-by-hand"];

@@ -2,9 +2,10 @@ import type { SeedRange } from "../support/histories/workers.ts";
 import { runMeshScenario } from "./bridge/mesh.ts";
 import { runBridgeScenario } from "./bridge/scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
+import { runTakeoverScenario } from "./network/takeover-scenario.ts";
 import { buildReport, emptyReport, mergeReports, type Report } from "./report.ts";
 
-/** Runs a network, a bridge and a mesh scenario for each seed, and reports each run. */
+/** Runs a network, takeover, bridge and mesh scenario for each seed, and reports each run. */
 export async function runShare(
   { seed, end, step }: SeedRange,
   emit: (run: Report) => void,
@@ -13,6 +14,7 @@ export async function runShare(
     emit(
       buildReport([
         await runNetworkScenario(at),
+        await runTakeoverScenario(at),
         await runBridgeScenario(at),
         await runMeshScenario(at),
       ]),

@@ -1,4 +1,5 @@
 import type { DrainPorts } from "../../../core/broker/dispatch/drain/drain.ts";
+import { isPack } from "../../../core/message/pack.ts";
 import type { DrainRequest } from "../../../core/model/events.ts";
 import type { SendRequest, SendResult } from "../../../core/ports/send.ts";
 import { Crash, type Disturbance } from "../../support/simulator/disturbance.ts";
@@ -98,6 +99,12 @@ export function createDispatchFaults(
         answer.status === "accepted" &&
         injector.strikes("lost answer", "hand-over", often, request);
       const heard: SendResult = isLost ? { status: "silent", why: "the answer was lost" } : answer;
+      if (isPack(request.wire))
+        injector.recordFault(
+          `pack ${heard.status === "accepted" ? "accepted" : "in doubt"}`,
+          work,
+          request,
+        );
       ledger.recordSend(request, answer.status, by);
       windows.recordSend(request, heard.status);
       return heard;

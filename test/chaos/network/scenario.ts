@@ -18,7 +18,7 @@ const second = 1_000;
 const minute = 60 * second;
 
 /** Wraps the fault hooks to observe or change them. */
-type FaultWrapper = <D extends Disturbance>(disturbance: D, now: () => number) => D;
+export type FaultWrapper = <D extends Disturbance>(disturbance: D, now: () => number) => D;
 
 /** Runs a network scenario under seeded random faults and checks it after recovery. */
 export async function runNetworkScenario(

@@ -5,13 +5,17 @@ import type { SendRequest } from "../../../core/ports/send.ts";
 import type { Plan, Target } from "../../../core/routing/plan.ts";
 import { readHeader } from "../../support/header.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
-import { findBodies } from "../cells.ts";
+import { findBodies, getCell, takeoverCells } from "../cells.ts";
 import { runNetworkScenario } from "./scenario.ts";
+import { runTakeoverScenario } from "./takeover-scenario.ts";
 
 /** Traces a message through the seed's scenario, call by call, to explain a loss or duplicate. */
 export async function traceMessage(seed: number, body: string): Promise<readonly string[]> {
   const lines: string[] = [];
-  await runNetworkScenario(seed, (disturbance, now) =>
+  const runScenario = takeoverCells.includes(getCell(body))
+    ? runTakeoverScenario
+    : runNetworkScenario;
+  await runScenario(seed, (disturbance, now) =>
     withTracing(disturbance, now, (line) => void lines.push(line)),
   );
   const isAbout = (line: string): boolean => line.split(/[ ,]/).includes(body);

@@ -1,0 +1,187 @@
+import { faultRows } from "../../../core/broker/state/rows.ts";
+import { createSeededRandom } from "../../support/hostile/random.ts";
+import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
+import type { Disturbance } from "../../support/simulator/disturbance.ts";
+import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
+import { chain, mesh, networkOf, pair } from "../../support/simulator/topologies.ts";
+import { type Cell, createBody, findBodies, takeoverCells } from "../cells.ts";
+import { createCellFaultInjector, type FaultInjector } from "../fault-injector.ts";
+import type { ScenarioResult } from "../invariants.ts";
+import { createLedger, type Ledger } from "../ledger.ts";
+import { createNetworkFaults } from "./faults.ts";
+import { listQueuedBodies } from "./final-state.ts";
+import { getDestinationName } from "./paths.ts";
+import type { FaultWrapper } from "./scenario.ts";
+
+const second = 1_000;
+const minute = 60 * second;
+
+/** How the consumers of a scenario compete for its groups. */
+const consumerStyles = ["exclusive", "exclusive", "balanced", "ranked", "shared"] as const;
+const actions = ["send", "send", "join", "join", "close", "close", "crash", "hush", "cut"] as const;
+
+/**
+ * Moves the groups of one FIFO queue between slow consumers, under seeded random faults. Producers
+ * send bursts of one group throughout, which cross links as packs.
+ */
+export async function runTakeoverScenario(
+  seed: number,
+  wrapFaults: FaultWrapper = (disturbance) => disturbance,
+): Promise<ScenarioResult> {
+  const draw = createSeededRandom(seed);
+  const pick = <T>(row: string, choices: readonly T[]): T =>
+    choices[Math.floor(draw(`takeover ${row}`) * choices.length)] as T;
+  const upTo = (row: string, max: number): number => 1 + Math.floor(draw(`takeover ${row}`) * max);
+  const injector = createCellFaultInjector(draw);
+  const ledger = createLedger();
+  const cell = pick("cell", takeoverCells);
+  const queue = `queue://${getDestinationName(cell)}`;
+  const ways = pick("ways", [pair, pair, chain(3), mesh(3)]);
+  const ids = [..."abc"].filter((id) => ways.includes(id));
+  const producers = [pick("producer", ids), pick("producer", ids)];
+  const style = pick("style", consumerStyles);
+
+  const clock = { now: () => 0 };
+  const now = () => clock.now();
+  const faults = recordDeliveries(createNetworkFaults(injector, ledger, now), {
+    ledger,
+    injector,
+    reader: queue,
+  });
+  const net = await simulate(configure(ways, ids, cell), { disturbance: wrapFaults(faults, now) });
+  clock.now = net.now;
+
+  const consumers: SimulatedClient[] = [];
+  const join = async (): Promise<void> => {
+    const options: Record<typeof style, ConsumerOptions> = {
+      exclusive: { exclusive: true, priority: upTo("priority", 2) },
+      balanced: { prefetchSize: 5 },
+      ranked: { prefetchSize: 5, priority: upTo("priority", 3) },
+      shared: {},
+    };
+    // Consumers of the shared queue also read its backlog, so only one runs at a time.
+    if (style === "shared") await consumers.pop()?.close();
+    const at = pick("joins at", ids);
+    if (style === "shared") ledger.unordered(listReadEarly(net, at, queue));
+    const client = net.connect(at);
+    await client.consume(queue, options[style], { acks: true, delayMs: upTo("pace", 4) * second });
+    consumers.push(client);
+  };
+  const leave = async (how: "close" | "crash"): Promise<void> => {
+    const [client] = consumers.splice(upTo("leaver", consumers.length) - 1, 1);
+    if (how === "close") await client?.close();
+    else client?.goSilent();
+  };
+
+  const sent: string[] = [];
+  const send = (): void => {
+    const at = pick("sender", producers);
+    const group = `${at}${upTo("group", 3)}`;
+    const bodies = Array.from({ length: upTo("count", 12) }, (_, n) =>
+      createBody(cell, sent.length + n),
+    );
+    sent.push(...bodies);
+    for (const body of bodies) ledger.sent(body, [queue], group);
+    net.sendInOrder(at, queue, bodies, (body) => ({ group, deduplicationId: body }));
+  };
+
+  let wasAbandoned = false;
+  const run = async (ms: number): Promise<void> => {
+    await net.run(ms);
+    wasAbandoned ||= await hasAbandonedHandover(net);
+  };
+  const restoreLinks = (): void => {
+    for (const at of ids)
+      for (const other of ids) {
+        net.heal(at, other);
+        net.timeOutSends(at, other);
+      }
+  };
+
+  await join();
+  await net.run(minute);
+  injector.begin();
+  for (let step = 4 + upTo("steps", 6); step > 0; step -= 1) {
+    send();
+    await run(upTo("before", 3) * second);
+    const action = pick("action", actions);
+    const [at, other] = [pick("at", ids), pick("other", ids)];
+    if (action === "join") await join();
+    else if (action === "close" || action === "crash") await leave(action);
+    else if (action === "cut" && at !== other) net.cut(at, other);
+    else if (action === "hush" && at !== other)
+      net.timeOutSends(at, other, pick("silence", ["hangs", "accepts and says nothing"] as const));
+    for (let burst = upTo("bursts", 3); burst > 0; burst -= 1) {
+      send();
+      await run(upTo("wait", 12) * second);
+    }
+    restoreLinks();
+  }
+  injector.end();
+  if (consumers.length === 0) await join();
+  for (let turn = 0; turn < 60 && listQueuedBodies(net).length > 0; turn += 1) await run(minute);
+
+  // The broker has reported that it stopped waiting, which is the documented end of its promise.
+  if (wasAbandoned) {
+    ledger.unordered(sent);
+    injector.recordFault("abandoned handover", "control", cell);
+  }
+  return {
+    world: "takeover",
+    seed,
+    tallies: ledger.check(listQueuedBodies(net)),
+    census: injector.census,
+    spent: [],
+  };
+}
+
+function configure(ways: string, ids: readonly string[], cell: Cell) {
+  const policy = {
+    destination: "queue://>",
+    replayWhenNoConsumers: true,
+    enableAudit: cell.endsWith(".audited"),
+  };
+  const broker = { queues: [getDestinationName(cell)], destinationPolicies: [policy] };
+  const brokers = Object.fromEntries(ids.map((id) => [id, broker]));
+  // With several routes to one consumer, a group's replayed messages can take different ones.
+  return networkOf(ways, { networkTTL: 2, suppressDuplicateQueueSubscriptions: true }, { brokers });
+}
+
+/** A consumer of the shared queue gets its backlog at once, even if earlier messages are away. */
+function listReadEarly(net: SimulatedNetwork, at: string, queue: string): readonly string[] {
+  const backlog = findBodies(net.peekQueue(at, queue));
+  const routed = listQueuedBodies(net, (arn) => arn.endsWith("sys-ingress.fifo"));
+  return routed.some((body) => !backlog.includes(body)) ? backlog : [];
+}
+
+async function hasAbandonedHandover(net: SimulatedNetwork): Promise<boolean> {
+  const rows = await Promise.all(
+    net.brokers().map(({ stateStore }) => faultRows(stateStore).list()),
+  );
+  return rows.flat().some(({ id }) => id.startsWith("handover-abandoned|"));
+}
+
+/**
+ * Records deliveries as they happen, so that the ledger sees their order across consumers. Counts a
+ * takeover when a group's message comes from another queue than the one before it.
+ */
+function recordDeliveries<D extends Disturbance>(
+  disturbance: D,
+  { ledger, injector, reader }: { ledger: Ledger; injector: FaultInjector; reader: string },
+): D {
+  const lastQueues = new Map<string | undefined, string>();
+  const getBroker = (arn: string) => /spanmq-test-(\w)-/.exec(arn)?.[1];
+  return {
+    ...disturbance,
+    received: (queues, arn, copies, by) => {
+      for (const { body, group } of by === "consumer" ? copies : []) {
+        ledger.received(reader, body);
+        const last = lastQueues.get(group) ?? arn;
+        lastQueues.set(group, arn);
+        const where = getBroker(last) === getBroker(arn) ? "one broker" : "across a link";
+        if (last !== arn) injector.recordFault("takeover", where, body);
+      }
+      disturbance.received(queues, arn, copies, by);
+    },
+  };
+}
