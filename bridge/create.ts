@@ -27,7 +27,7 @@ export interface JmsBridgeOptions
   readonly coveredTopics?: readonly string[] | undefined;
   /** Another spelling of `clientID`. */
   readonly clientId?: string | undefined;
-  /** Receives state changes and problems. @default problems become process warnings */
+  /** Receives state changes and problems. @default problems go to stderr */
   readonly onEvent?: ((event: BridgeEvent) => unknown) | undefined;
 }
 

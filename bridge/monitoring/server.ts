@@ -1,8 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import { type AddressInfo, isIPv6 } from "node:net";
 import * as z from "zod";
+import { printProblem } from "../../client/shared/errors.ts";
 import { integerSchema } from "../../core/config/schema/values.ts";
 import { parseOptions } from "../parse-options.ts";
 import { formatMetrics, type Metric, prometheusContentType } from "./prometheus.ts";
@@ -65,7 +67,7 @@ export async function startHealthServer(
     });
   }
   // A connection that cannot be accepted must not end the process.
-  server.on("error", (error) => process.emitWarning(error));
+  server.on("error", printProblem);
 
   function close(): Promise<void> {
     return new Promise((resolve) => {
