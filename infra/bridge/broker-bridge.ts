@@ -107,8 +107,8 @@ export class BrokerBridge extends Construct {
       // The queue gets six times this timeout. A FIFO batch must return before the target's
       // deduplication interval ends.
       const fifoSeconds = Math.ceil(getFifoInputVisibilitySeconds(timeoutSeconds) / 6);
-      if (isFifoEnd(source)) queue.configureForLambda(fifoSeconds);
-      else queue.configureForLambda(timeoutSeconds, batchWindow);
+      if (isFifoEnd(source)) queue.prepareForBatches(fifoSeconds);
+      else queue.prepareForBatches(timeoutSeconds, batchWindow);
     }
     if (bridge.polling) this.transfer.startPolling(scope, bridge.name);
     else this.transfer.start(scope, bridge.name);
