@@ -218,6 +218,22 @@ describe.concurrent("an operator", () => {
   });
 });
 
+test("moves a durable subscription with the command that its subscriber is given", async () => {
+  const us = await open("us");
+  const subscriber = await us.subscribeDurable("news", "moved", () => {});
+  await us.ready({ timeout: longWait.timeout });
+  await subscriber.close();
+  await us.publish("news", "left behind");
+  const [problems, texts]: [string[], string[]] = [[], []];
+  const onProblem = ({ message }: Error) => void problems.push(message);
+  const eu = await connect({ ...getOptions("eu"), clientID: "app", onProblem });
+  connections.push(eu);
+  await eu.subscribeDurable("news", "moved", ({ text }) => void texts.push(text));
+  const command = findCommand(problems.join("\n"), "durable move");
+  expect((await run(`${command} --settle 1ms --yes`)).stdout).toContain("Moved 1 messages");
+  await expect.poll(() => texts, longWait).toEqual(["left behind"]);
+});
+
 test("pages and filters destinations", async () => {
   expect(await admin.listDestinations({ filter: "ORDER", limit: 1 })).toMatchObject({
     total: 2,
