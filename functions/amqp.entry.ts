@@ -31,7 +31,7 @@ async function createHandler(
   monitor: FaultMonitor,
 ): Promise<Handler> {
   const { source = createRoleSource(environment), target } = createAmqpEnds(environment, host);
-  if (source) return createPollerHandler(environment, { source, target }, host.shutdown);
+  if (source) return createPollerHandler(environment, { source, target }, host.shutdown, monitor);
   if (target) return createSendingHandler(environment, target, monitor);
   throw new Error("SPANMQ_BRIDGE has no AMQP end; deploy the stack again");
 }
@@ -43,8 +43,11 @@ async function createSendingHandler(
   monitor: FaultMonitor,
 ): Promise<Handler> {
   const sinks = createBridgeSinks(environment);
-  const sender: ProviderSender = new ProviderSender(target, environment.bridge, () =>
-    ports.loadSourceContext(),
+  const sender: ProviderSender = new ProviderSender(
+    target,
+    environment.bridge,
+    () => ports.loadSourceContext(),
+    (why) => sinks.log("warn", "warning", { bridge: environment.bridge.name, why }),
   );
   const ports = await createTransferPorts(environment, sinks, sender);
   const observer = explainBridgeRetries(createTransferObserver(sinks), monitor);

@@ -20,6 +20,8 @@ import {
 } from "../../core/jms-bridge/runner/settings.ts";
 import type { BridgeEnvironment } from "../environment/bridge.ts";
 import { parseOrThrow } from "../environment/parse.ts";
+import type { FaultMonitor } from "../health/monitor.ts";
+import { explainStrandedMessages } from "../health/retries.ts";
 import { createTransferObserver } from "../telemetry/bridge.ts";
 import { createPollObserver } from "../telemetry/poller.ts";
 import { managementSchema, observeFailures } from "../transfer.ts";
@@ -40,6 +42,7 @@ export async function createPollerHandler(
   environment: BridgeEnvironment,
   { source, target }: PolledEnds,
   shutdown: AbortSignal | undefined,
+  monitor: FaultMonitor,
 ): Promise<(event: object, context: Context) => Promise<BridgeStatus | undefined>> {
   const { setup, bridge, auditTable: table, polling } = environment;
   const sinks = createBridgeSinks(environment);
@@ -64,7 +67,7 @@ export async function createPollerHandler(
     settings: toRunnerSettings(environment, source, periodMs),
     store: observeFailures(common, observer),
     lease: createPollLease(dynamo, table, bridge.name),
-    onEvent,
+    onEvent: explainStrandedMessages(onEvent, monitor, source.address),
     onCounts,
   };
 

@@ -48,6 +48,7 @@ export class FaultMonitor {
   /** The faults that this instance has reported and not cleared. */
   readonly #reported = new Map<string, { readonly at: number; readonly retryInMs: number }>();
   readonly #progressAt = new Map<string, number>();
+  #stranded: FaultReport | undefined;
 
   constructor(monitored: MonitoredFunction, log: FaultLog) {
     this.#function = monitored;
@@ -63,6 +64,13 @@ export class FaultMonitor {
   /** Call it only for a failure, and not for a record that waits for its turn. */
   explainRetry(ref: string, reason: string): void {
     this.#retryReasons.set(ref, reason);
+  }
+
+  /** Each poll meets a stranded message again, so the fault expires once the message has gone. */
+  explainStranded(source: string, reason: string): void {
+    const { label, name } = this.#function;
+    const what = `leaves undeliverable messages at the source of ${label}`;
+    this.#stranded ??= { id: `stranded|${name}`, what, resource: source, error: reason };
   }
 
   /** Creates the function's handler, and reports the failures of that and of each invocation. */
@@ -97,6 +105,7 @@ export class FaultMonitor {
     // A command of the admin API has a caller, who gets the error.
     if (faults.length === 0 && !("command" in event))
       faults.push(...this.#describeWork(workId, source, failed, ending));
+    if (this.#stranded) faults.push(this.#stranded);
     if ("result" in ending && failed.length === 0) repaired.push(workId);
     // A record that only waits for its turn shows that the function works.
     const hasProgress =
@@ -104,6 +113,7 @@ export class FaultMonitor {
       ("poll" in event || records.some(({ messageId }) => !this.#retryReasons.has(messageId)));
     this.#calls.clear();
     this.#retryReasons.clear();
+    this.#stranded = undefined;
 
     await Promise.all([
       ...faults.slice(0, maxReportsPerInvocation).map((fault) => this.#report(fault, retryInMs)),

@@ -1,3 +1,4 @@
+import type { BridgeEvent } from "../../core/jms-bridge/runner/ports.ts";
 import type { TransferObserver } from "../telemetry/bridge.ts";
 import type { Observer } from "../telemetry/broker.ts";
 import type { FaultMonitor } from "./monitor.ts";
@@ -46,5 +47,19 @@ export function explainBridgeRetries(
         if (verdict === "given-back" && !waitingReasons.has(reason))
           monitor.explainRetry(ref, [reason, why].filter(Boolean).join(": "));
     },
+  };
+}
+
+/** Also tells the monitor why a bridge that polls leaves a message at its source. */
+export function explainStrandedMessages(
+  onEvent: (event: BridgeEvent) => void,
+  monitor: FaultMonitor,
+  source: string,
+): (event: BridgeEvent) => void {
+  return (event) => {
+    onEvent(event);
+    if (event.event !== "stranded") return;
+    const { messageId, reason, detail } = event;
+    monitor.explainStranded(source, [messageId, reason, detail].filter(Boolean).join(": "));
   };
 }
