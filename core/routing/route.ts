@@ -112,10 +112,6 @@ export function routeTopic(
     const target = { to: "topic", destination } as const;
     return { plan: "hand-over", target, destination, reason: "virtual-destination" };
   }
-  if (isDeclared) {
-    const target = { to: "topic", destination } as const;
-    return { plan: "hand-over", target, destination, reason: "declared-topic" };
-  }
   const eligible = view.candidates.filter(
     (candidate) =>
       matchesSelectors(candidate, message) && isEligible(candidate, message, connectors),
@@ -126,7 +122,13 @@ export function routeTopic(
     plan: "drop",
     reason: message.brokerPath.length > 0 ? "crossed-in-vain" : "no-subscriber",
   } as const;
-  if (!localSubscribers && eligible.length === 0) return dropPlan;
+  const declaredPlan = {
+    plan: "hand-over",
+    target: { to: "topic", destination },
+    destination,
+    reason: "declared-topic",
+  } as const;
+  if (!localSubscribers && eligible.length === 0) return isDeclared ? declaredPlan : dropPlan;
   // Stopped and rate-limited links are served from the feed, a queue subscribed to the SNS topic. A
   // direct send would bypass it.
   const delivery =
@@ -140,6 +142,7 @@ export function routeTopic(
       destination,
       reason: delivery.why,
     };
+  if (isDeclared) return declaredPlan;
   const { targets } = delivery;
   return targets.length > 0
     ? { plan: "fan-out", targets, destination, reason: "known-subscribers" }

@@ -303,14 +303,6 @@ export class BrokerStack extends Stack {
       if (node !== resources) return;
       const config = this.#getFinalConfig();
       resources.addTopicFeeds(listTopicFeeds(config));
-      if (config.hasTopicFeeds) {
-        const { local } = this.#topology;
-        const sharedFeed = local.queueArn(local.feedQueue(true));
-        this.functions.control.allow({
-          actions: ["sqs:GetQueueAttributes"],
-          resources: [sharedFeed],
-        });
-      }
       reportSharedFifoFeed(this, config);
     });
     this.#fifoResources = resources;

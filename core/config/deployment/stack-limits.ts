@@ -1,11 +1,12 @@
 import { isExisting } from "../../destination/existing.ts";
 import type { BrokerConfig, NetworkConnector } from "../broker-config.ts";
+import { listTopicFeeds } from "../feeds.ts";
 import { listLinkLanes } from "../fifo-lanes.ts";
 import { getBrokerConfig, type Network } from "../network.ts";
 import { listSqsRedrives } from "../redelivery.ts";
 
 /** CloudFormation's quota per stack. */
-const maxResources = 500;
+export const maxResources = 500;
 /** Each peer adds to the control queue's policy (8 KB) and the functions' environment (4 KB). */
 const maxPeers = 25;
 /** Each link queue adds to the dispatch role's policies, of which IAM allows ten. */
@@ -78,6 +79,8 @@ export function estimateResources(config: BrokerConfig): number {
   const destinations = queues.length + topics.length + durables.length;
 
   let count = 55 + 2 * destinations + 3 * linkQueues + 16 * bridges;
+  // A topic's feed has a queue, a policy, an event source and possibly an alarm.
+  count += (deployment.alarmTopic ? 4 : 3) * listTopicFeeds(config).length;
   count += 3 * listSqsRedrives(config).length;
   if (deployment.alarmAfterSeconds) count += config.queues.length + linkQueues + bridges;
   // A role's policy is split when it names many resources by ARN.

@@ -1,9 +1,7 @@
 import { isFifoName } from "../../destination/fifo.ts";
 import type { BrokerConfig } from "../broker-config.ts";
 import { listFeedLanes } from "../feeds.ts";
-import { estimateResources } from "./stack-limits.ts";
-
-const maxResources = 500;
+import { estimateResources, maxResources } from "./stack-limits.ts";
 
 /**
  * Gives each FIFO topic its own feed queue, if the broker needs a FIFO feed and its stack has room.
@@ -13,8 +11,7 @@ const maxResources = 500;
 export function withTopicFeeds(config: BrokerConfig): BrokerConfig {
   if (!listFeedLanes(config).includes(true)) return config;
   const withFeeds = { ...config, hasTopicFeeds: true } as const;
-  const feedResources = 4 * config.topics.filter(isFifoName).length;
-  return estimateResources(config) + feedResources <= maxResources ? withFeeds : config;
+  return estimateResources(withFeeds) <= maxResources ? withFeeds : config;
 }
 
 /** Warns about a broker whose FIFO topics must share one feed queue. */

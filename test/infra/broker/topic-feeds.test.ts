@@ -41,8 +41,7 @@ test.for(["net", "n".repeat(38)])(
     expect(new Set(sources).size).toBe(4);
     for (const arn of sources) {
       expect(decide("dispatch", "sqs:ReceiveMessage", arn), arn).toBe("allowed");
-      if (arn.endsWith("sys-feed.fifo"))
-        expect(decide("control", "sqs:GetQueueAttributes", arn), arn).toBe("allowed");
+      expect(decide("control", "sqs:GetQueueAttributes", arn), arn).toBe("allowed");
     }
   },
 );
@@ -66,7 +65,7 @@ test("the feed of a topic that CDK code declares gets the deployment's settings"
 });
 
 test.for([
-  { count: 60, feeds: 60, warnings: 0 },
+  { count: 80, feeds: 80, warnings: 0 },
   { count: 150, feeds: 0, warnings: 1 },
 ])(
   "a stack with $count FIFO topics has $feeds topic feeds, and fits",
