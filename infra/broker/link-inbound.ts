@@ -8,7 +8,7 @@ import type { Topology } from "../config/topology.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import {
   createBrokerQueue,
-  createCrashRedrivePolicy,
+  createDispatchRedrivePolicy,
   getFifoVisibilitySeconds,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
@@ -78,7 +78,7 @@ export class LinkInbound extends Construct {
     const queue = createBrokerQueue(this, `${idPrefix}Queue`, {
       queueName,
       visibilitySeconds,
-      deadLetterQueue: createCrashRedrivePolicy(deadLetters),
+      deadLetterQueue: createDispatchRedrivePolicy(deadLetters),
     });
     const peer = getAddresses(connector.from);
     const peerRoles = [peer.roleArn(peer.dispatchRole), peer.roleArn(peer.controlRole)];

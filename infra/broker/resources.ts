@@ -10,6 +10,7 @@ import { AuditTable } from "../constructs/audit-table.ts";
 import {
   createBrokerQueue,
   createCrashRedrivePolicy,
+  createDispatchRedrivePolicy,
   getVisibilitySeconds,
   maxIngressBytes,
 } from "../constructs/queue.ts";
@@ -65,18 +66,17 @@ export class BrokerResources extends Construct {
     this.deadLetters = createBrokerQueue(this, "DeadLetters", {
       queueName: local.deadLettersQueue,
     });
-    const eventSourceSettings = {
-      visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
-      deadLetterQueue: createCrashRedrivePolicy(this.deadLetters),
-    };
+    const visibilitySeconds = getVisibilitySeconds(timeoutSeconds);
     this.control = createBrokerQueue(this, "Control", {
       queueName: local.controlQueue,
-      ...eventSourceSettings,
+      visibilitySeconds,
+      deadLetterQueue: createCrashRedrivePolicy(this.deadLetters),
     });
     this.ingress = createBrokerQueue(this, "Ingress", {
       queueName: local.ingressQueue,
       maxMessageSizeBytes: maxIngressBytes,
-      ...eventSourceSettings,
+      visibilitySeconds,
+      deadLetterQueue: createDispatchRedrivePolicy(this.deadLetters),
     });
     this.advisories = new Topic(this, "Advisories", {
       topicName: local.advisoryTopic,

@@ -93,6 +93,14 @@ export function createCrashRedrivePolicy(queue: Queue): DeadLetterQueue {
   return { queue, maxReceiveCount: 1000 };
 }
 
+/**
+ * Returns the redrive policy of a queue that dispatch reads. Its back-off uses up 300 receives in
+ * six days, so SQS dead-letters a message that cannot be routed before retention deletes it.
+ */
+export function createDispatchRedrivePolicy(queue: Queue): DeadLetterQueue {
+  return { queue, maxReceiveCount: 300 };
+}
+
 /** Tells cdk-nag why a queue has no dead-letter queue. */
 export function explainNoDeadLetters(queue: Queue, reason: string): void {
   Validations.of(queue).acknowledge({ id: "AwsSolutions-SQS3", reason });

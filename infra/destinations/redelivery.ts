@@ -8,7 +8,7 @@ import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { BrokerFunction } from "../constructs/function.ts";
 import {
   createBrokerQueue,
-  createCrashRedrivePolicy,
+  createDispatchRedrivePolicy,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
 import { receiveActions } from "../iam/roles.ts";
@@ -45,7 +45,7 @@ export function addSqsRedrive(
   const { queueArn } = createBrokerQueue(source, "Exhausted", {
     queueName,
     visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
-    deadLetterQueue: createCrashRedrivePolicy(deadLetters),
+    deadLetterQueue: createDispatchRedrivePolicy(deadLetters),
   });
   (source.node.defaultChild as CfnQueue).redrivePolicy = {
     deadLetterTargetArn: queueArn,

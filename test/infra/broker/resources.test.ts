@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { getBackOffSeconds } from "../../../core/delivery/back-off.ts";
 import { createIdSequence } from "../../support/id-sequence.ts";
 import { createMemoryQueues } from "../../support/memory/queues.ts";
 import { getSharedTemplate } from "../shared-stacks.ts";
@@ -47,17 +48,30 @@ describe("every broker's template", () => {
     }
   });
 
-  test("only event source queues have a redrive policy, at 1,000 receives", () => {
+  test("only event source queues have a redrive policy", () => {
     const fed = ofType("AWS::Lambda::EventSourceMapping").map(({ properties }) =>
       properties.EventSourceArn.split(":").at(-1),
     );
     for (const { properties } of ofType("AWS::SQS::Queue")) {
+      const limit = properties.QueueName.endsWith("-sys-control") ? 1000 : 300;
       expect(properties.RedrivePolicy?.maxReceiveCount, properties.QueueName).toBe(
-        fed.includes(properties.QueueName) ? 1000 : undefined,
+        fed.includes(properties.QueueName) ? limit : undefined,
       );
       if (properties.RedrivePolicy)
         expect(properties.RedrivePolicy.deadLetterTargetArn).toMatch(/-sys-dead-letters$/);
     }
+  });
+
+  test("a message that dispatch keeps retrying is dead-lettered within half its retention", () => {
+    const { MessageRetentionPeriod, RedrivePolicy } = us.named(
+      "AWS::SQS::Queue",
+      "QueueName",
+      "spanmq-orders-us-sys-ingress",
+    ).properties;
+    let seconds = 0;
+    for (let count = 1; count <= RedrivePolicy.maxReceiveCount; count += 1)
+      seconds += getBackOffSeconds(count);
+    expect(seconds).toBeLessThan(MessageRetentionPeriod / 2);
   });
 
   test("C14: a burst of 5,000 with 90% of polls throttled stays below maxReceiveCount", () => {
@@ -81,7 +95,7 @@ describe("every broker's template", () => {
       left -= handled.length;
       now += handled.length > 0 ? 1_000 : 1_000 * VisibilityTimeout;
     }
-    expect(most).toBeLessThan(RedrivePolicy.maxReceiveCount / 10);
+    expect(most).toBeLessThan(RedrivePolicy.maxReceiveCount / 5);
   });
 
   test("every queue holds its messages for 14 days", () => {
