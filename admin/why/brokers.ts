@@ -59,6 +59,23 @@ export function explainBroker({ brokers, message }: FlowQuestion, broker: Broker
   ];
 }
 
+/** Reports failing sends at a broker. They block a route only where the route ends. */
+export function explainFailingSends(
+  { brokers }: FlowQuestion,
+  broker: BrokerId,
+  to: BrokerId,
+): FlowCause[] {
+  return (brokers.get(broker)?.sendFaults ?? []).map(({ what, error, isSubscriber }) =>
+    (broker === to && !isSubscriber ? createBlocker : createNote)(
+      "target-failing",
+      broker,
+      `Broker ${broker} ${what} (${error}).`,
+      "Correct the error. The broker keeps the messages, and then delivers them.",
+      ["doctor"],
+    ),
+  );
+}
+
 /** Reports other consumers of a queue that the sending broker prefers to this link. */
 export function explainRanking(
   { brokers, message, connectors }: FlowQuestion,

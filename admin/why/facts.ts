@@ -2,6 +2,7 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { listLinkSources } from "../../core/broker/control/reconcile/desired.ts";
 import { readSnapshot } from "../../core/broker/control/shared/snapshot.ts";
 import { readVirtualState } from "../../core/broker/control/virtual/state.ts";
+import { getTargetKey } from "../../core/broker/set-aside/targets.ts";
 import { linkRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
@@ -14,7 +15,7 @@ import {
 } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { listDeclaredNames } from "../../core/explain/consumers.ts";
-import type { BrokerFacts, ConsumerFacts, LinkFacts } from "../../core/explain/facts.ts";
+import type { BrokerFacts, ConsumerFacts, LinkFacts, SendFault } from "../../core/explain/facts.ts";
 import type { LinkId } from "../../core/ids.ts";
 import { listOpenBreakers } from "../../core/link/breaker.ts";
 import { isStopped } from "../../core/link/link.ts";
@@ -27,6 +28,7 @@ import { readConnections, readConsumers } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { readQueue } from "../shared/queues.ts";
+import { readFaults } from "../status/faults.ts";
 
 /** Reads the same state from which the broker's control function computes its routes. */
 export async function readFacts(
@@ -76,7 +78,35 @@ export async function readFacts(
   const depth = view && (await readDepth(broker, destination));
   const handlerErrors = connections.flatMap((each) => listHandlerErrors(each, destination));
   const subscriberError = findError((target) => target.to === "own-queue");
-  return { config, consumers, links, names, view, depth, handlerErrors, subscriberError };
+  const presences = [...snapshot.exactPresence, ...snapshot.patternPresence];
+  const sendFaults = await readSendFaults(broker, destination, presences, now);
+  return {
+    config,
+    consumers,
+    links,
+    names,
+    view,
+    depth,
+    handlerErrors,
+    subscriberError,
+    sendFaults,
+  };
+}
+
+/** Such a fault names its target's key as its resource. */
+async function readSendFaults(
+  broker: AdminBroker,
+  destination: Destination,
+  presences: readonly PresenceRecord[],
+  now: number,
+): Promise<readonly SendFault[]> {
+  const own = getTargetKey({ to: destination.kind === "topic" ? "topic" : "queue", destination });
+  const subscribers = presences.flatMap(({ ownQueue: queue }) =>
+    queue === undefined ? [] : [getTargetKey({ to: "own-queue", queue })],
+  );
+  return (await readFaults(broker, now))
+    .filter(({ resource }) => resource === own || subscribers.includes(resource))
+    .map(({ what, error, resource }) => ({ what, error, isSubscriber: resource !== own }));
 }
 
 function listHandlerErrors(

@@ -18,7 +18,12 @@ import { listPaths } from "../../core/explain/paths.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import { countHopsBetween } from "../../core/routing/hops.ts";
 import type { FlowExplanation, FlowRoute } from "../types/why.ts";
-import { explainBroker, explainPendingRoute, explainRanking } from "./brokers.ts";
+import {
+  explainBroker,
+  explainFailingSends,
+  explainPendingRoute,
+  explainRanking,
+} from "./brokers.ts";
 import {
   explainClientSubscription,
   explainLinkSubscription,
@@ -77,6 +82,7 @@ function explainRoute(question: RouteQuestion, to: BrokerId, paths: readonly Pat
   const causes = [
     ...best.causes,
     ...explainReceivers(question, to, path),
+    ...[from, ...path.map((hop) => hop.to)].flatMap((at) => explainFailingSends(question, at, to)),
     ...explainClientSubscription(question, to),
     ...explainPlainSubscriber(question, to),
   ];

@@ -18,6 +18,7 @@ export type FlowCauseCode =
   | "undeclared-poller"
   | "undiscovered-subscriber"
   | "subscription-failed"
+  | "target-failing"
   | "similar-name"
   | "not-creatable"
   | "destination-removed"

@@ -27,9 +27,18 @@ export interface BrokerFacts {
   readonly names?: ReadonlyMap<DestinationKey, boolean>;
   /** The errors of handlers that keep failing on the destination's messages. */
   readonly handlerErrors?: readonly string[];
+  /** The lasting failures of sends to the destination, or to the queue of one of its subscribers. */
+  readonly sendFaults?: readonly SendFault[];
   /** Why a client has no SNS subscription to the topic. */
   readonly subscriberError?: string | undefined;
   readonly depth?: { readonly waiting: number; readonly inFlight: number } | undefined;
+}
+
+export interface SendFault {
+  /** Continues the sentence "Broker us ...". */
+  readonly what: string;
+  readonly error: string;
+  readonly isSubscriber: boolean;
 }
 
 export interface ConsumerFacts {

@@ -116,6 +116,23 @@ describe("why, for a topic", () => {
   });
 });
 
+it("why explains set-aside messages until they are delivered", async () => {
+  const net = await simulate(networkOf(pair, {}, declared));
+  await consume(net, "b", queue);
+  const arn = net.broker("b").where.own.destinationArn({ kind: "queue", name: "orders.new" });
+  net.cloud.queues.blocked.add(arn);
+  net.send("a", queue, ["m", "n"]);
+  await net.run(6 * 60_000);
+  const message = expect.stringMatching(/^Broker b has set aside 2 messages .*orders-new/);
+  expect((await ask(net)).routes).toMatchObject([
+    { flows: false, causes: [{ code: "target-failing", broker: "b", message }] },
+  ]);
+
+  net.cloud.queues.blocked.delete(arn);
+  await net.run();
+  expect((await ask(net)).routes).toMatchObject([{ flows: true, causes: [] }]);
+});
+
 describe("why, when the route works", () => {
   it.each([queue, "queue://orders.>"])("notes a failing handler of %s", async (consumed) => {
     const net = await simulate(networkOf(pair, {}, declared));
