@@ -67,7 +67,7 @@ interface DeadLetterOptions {
  * `SpanMQ.from` is removed, and any attribute that still does not fit moves inside the reason.
  */
 export function withDeadLetterReason(
-  { body, attributes, traceHeader }: WireMessage,
+  { body, attributes, traceHeader, fairGroup }: WireMessage,
   reason: DeadLetterReason,
 ): WireMessage {
   const {
@@ -92,6 +92,7 @@ export function withDeadLetterReason(
       [deadLetterAttribute]: toTextAttribute(toXmlSafeJson(fullReason)),
     },
     ...(traceHeader !== undefined && { traceHeader }),
+    ...(fairGroup !== undefined && { fairGroup }),
   };
 }
 

@@ -48,4 +48,11 @@ describe("a plain producer's fair-queue group", () => {
     await net.run();
     expect(reader.received).toMatchObject([{ message: { fairGroup } }]);
   });
+
+  test("stays on a dead letter", async () => {
+    const net = await start();
+    send(net, "queue://undeclared.fifo");
+    await net.run();
+    expect(net.deadLetters("a")).toMatchObject([{ fairGroup }]);
+  });
 });
