@@ -55,6 +55,20 @@ function brokerTags(tag: string) {
   };
 }
 
+test.for([
+  ["dispatch", "sqs:SendMessage"],
+  ["dispatch", "sqs:ReceiveMessage"],
+  ["dispatch", "sqs:DeleteMessage"],
+  ["control", "sqs:CreateQueue"],
+  ["control", "sqs:GetQueueAttributes"],
+  ["deployment", "sqs:ListQueueTags"],
+  ["deployment", "sqs:DeleteQueue"],
+] as const)("%s may call %s on a set-aside queue", ([role, action]) => {
+  const context = { ...brokerTags("RequestTag"), ...brokerTags("ResourceTag") };
+  const resource = sqs("rej-queue-orders");
+  expect(may(`spanmq-orders-us-${role}`, { action, resource, context })).toBe(true);
+});
+
 describe("dispatch", () => {
   test.for<Row>([
     {

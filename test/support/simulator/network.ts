@@ -213,6 +213,11 @@ export async function simulate(
     broker,
     run,
     now: () => now,
+    /** Advances the clock without doing any work. One tick is due afterwards. */
+    skip: (ms: number): void => {
+      now += ms;
+      nextTick = now;
+    },
     /**
      * Isolates a broker, or with `other` cuts only that pair, until `heal` is called. SNS still
      * delivers unless `conditionsAffectSns` is set.

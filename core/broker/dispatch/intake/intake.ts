@@ -22,6 +22,7 @@ import { incrementBacklogCounters } from "../send/backlog.ts";
 import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import { requiresSend } from "../send/requests.ts";
 import { deliverRun, planRun } from "../send/run.ts";
+import { requireOpenSetAside } from "../send/set-aside.ts";
 import { deadLetterUndecodable } from "../send/undecodable.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
 import {
@@ -86,7 +87,8 @@ export async function dispatchBatch(
     records.findIndex((other) => other.ref === ref) === index;
   const distinct = records.filter(isFirstOccurrence);
   const unpacked = source.kind === "inbound" ? distinct.flatMap(unpackRecord) : distinct;
-  const { targets, mayContinue } = requireProgress(ports.targets, unpacked, hasTimeLeft);
+  const sender = requireOpenSetAside(ports.targets, ports.views, now);
+  const { targets, mayContinue } = requireProgress(sender, unpacked, hasTimeLeft);
   const bufferedPorts = { ...ports, events, targets };
   const outcomes = await processInWaves(
     unpacked,

@@ -1,9 +1,10 @@
+import { mapSelected } from "../../../delivery/map-selected.ts";
 import { pairWithResults } from "../../../delivery/pair-results.ts";
 import type { DeliverySendResult } from "../../../delivery/progress.ts";
 import { groupBy } from "../../../group-by.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
-import type { SendResult } from "../../../ports/send.ts";
-import type { Counters } from "../../../ports/state.ts";
+import type { MessageSender, SendResult } from "../../../ports/send.ts";
+import type { Counters, ViewReader } from "../../../ports/state.ts";
 import type { LocalTarget, Plan } from "../../../routing/plan.ts";
 import { getBacklogCounterName, isFifoBacklog } from "../../backlog/queues.ts";
 import { isSetAsideOpen } from "../../set-aside/targets.ts";
@@ -22,6 +23,40 @@ export function createSetAsideRedirect(broker: BrokerRecord, now: number): SetAs
     if (!target || delivery.plan.setAside || !isWorthSettingAside(target, sendResult))
       return undefined;
     return isSetAsideOpen(broker, target, now) ? toSetAside(delivery) : undefined;
+  };
+}
+
+/**
+ * Wraps a sender so that it rejects sends to a set-aside queue that is not open. A retry follows
+ * its stored plan, and control may have stopped watching that queue since. The rejection makes
+ * dispatch ask for the queue again.
+ */
+export function requireOpenSetAside(
+  targets: MessageSender,
+  views: Pick<ViewReader, "broker">,
+  now: number,
+): MessageSender {
+  const closed: SendResult = {
+    status: "refused",
+    cause: "other",
+    why: "a message was on its way to the set-aside queue when that queue closed",
+  };
+  return {
+    async sendBatch(requests) {
+      if (requests.every(({ target }) => target.to !== "set-aside"))
+        return targets.sendBatch(requests);
+      const broker = await views.broker();
+      const results = await mapSelected(
+        requests,
+        (request) => {
+          const { target } = request;
+          const isClosed = target.to === "set-aside" && !isSetAsideOpen(broker, target.target, now);
+          return isClosed ? undefined : request;
+        },
+        (allowed) => targets.sendBatch(allowed),
+      );
+      return results.map((result) => result ?? closed);
+    },
   };
 }
 

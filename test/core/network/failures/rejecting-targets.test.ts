@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { checkHealth } from "../../../../core/broker/health/check.ts";
+import { dayMs } from "../../../../core/delivery/retention.ts";
 import { readReason } from "../../../../core/message/dead-letter.ts";
 import type { SendResult } from "../../../../core/ports/send.ts";
 import type { Target } from "../../../../core/routing/plan.ts";
@@ -9,6 +10,7 @@ import { networkOf } from "../../../support/simulator/topologies.ts";
 
 const minuteMs = 60_000;
 const denied: SendResult = { status: "refused", cause: "denied", why: "KmsAccessDenied: no key" };
+const timedOut: SendResult = { status: "silent", why: "no answer" };
 const declared = { queues: ["orders", "other", "orders.fifo"], topics: ["news", "news.fifo"] };
 
 function start(options: Parameters<typeof simulate>[1] = {}, broker: object = {}) {
@@ -130,7 +132,7 @@ describe("a local target that rejects sends", () => {
   });
 
   test.each([
-    ["its sends time out", isLocal, { status: "silent", why: "no answer" } as const],
+    ["its sends time out", isLocal, timedOut],
     ["the set-aside queue rejects too", ({ to }: Target) => to !== "link", denied],
   ])("leaves a message at its source and reports it if %s", async (_, matches, result) => {
     const net = await start();
@@ -247,6 +249,49 @@ describe("set-aside messages", () => {
     await net.run(5 * minuteMs);
     return { net, repair };
   }
+
+  /** Skips ahead, as if each minute's attempt had failed. */
+  async function passDays(net: SimulatedNetwork, days: number): Promise<void> {
+    for (let step = 0; step < 2 * days; step += 1) {
+      net.skip(dayMs / 2);
+      await net.run();
+    }
+  }
+
+  test("are renewed beyond SQS's retention period", async () => {
+    const { net, repair } = await startWithSetAside("orders");
+    await passDays(net, 30);
+    repair();
+    await net.run();
+    expect(net.depth("a", "orders")).toBe(2);
+  });
+
+  test("are dead-lettered in order before SQS deletes them, if they are FIFO", async () => {
+    const { net } = await startWithSetAside("orders.fifo");
+    await passDays(net, 15);
+    expect(net.deadLetters("a").map(({ body }) => body)).toEqual(["m-0", "m-1"]);
+    expect(readReason(net.deadLetters("a")[0]?.attributes ?? {})).toMatchObject({
+      reason: "target-refused",
+      destination: "queue://orders.fifo",
+    });
+  });
+
+  test("are not stranded by a retry that comes after their queue was closed", async () => {
+    const { net, repair } = await startWithSetAside("orders");
+    // This send is claimed for the set-aside queue, and is in doubt until that queue has closed.
+    const repairSetAside = failSends(net, ({ to }) => to === "set-aside", timedOut);
+    net.send("a", "queue://orders", ["late"]);
+    await net.run(1);
+    repairSetAside();
+    repair();
+    const recover = failSends(net, ({ to }) => to === "set-aside", timedOut);
+    await net.run(10 * minuteMs);
+    expect(await readEntries(net)).toBeUndefined();
+
+    recover();
+    await net.run(60 * minuteMs);
+    expect([net.depth("a", "orders"), listSetAside(net)]).toEqual([3, []]);
+  });
 
   test("block the destruction of their broker", async () => {
     const { net } = await startWithSetAside("orders");
