@@ -1,5 +1,6 @@
-import { getBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getBackOffSeconds, getFifoBackOffSeconds } from "../../../delivery/back-off.ts";
 import type { DeliverySendResult } from "../../../delivery/progress.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import type { EventSender } from "../../../ports/control.ts";
 import type { StateStore } from "../../../ports/state.ts";
@@ -47,13 +48,14 @@ export async function reportFailingTargets(
     if (receiveCount < lastingReceiveCount || !("why" in sendResult) || reported.has(key)) continue;
     reported.add(key);
     const { why } = sendResult;
+    const getDelaySeconds = isFifoName(key) ? getFifoBackOffSeconds : getBackOffSeconds;
     const fault = {
       id: `send|${key}`,
       what: `cannot send to ${describeTarget(target)}, and keeps retrying`,
       resource: key,
       error: why,
       since: now - lastingMs,
-      retryInMs: getBackOffSeconds(receiveCount) * 1_000,
+      retryInMs: getDelaySeconds(receiveCount) * 1_000,
     };
     await reportFault(stateStore, fault, now);
     if (isWorthSettingAside(target, sendResult))

@@ -286,7 +286,7 @@ describe("set-aside messages", () => {
     repair();
     const recover = failSends(net, ({ to }) => to === "set-aside", timedOut);
     await net.run(10 * minuteMs);
-    expect(await readEntries(net)).toBeUndefined();
+    expect(net.depth("a", "orders")).toBe(2);
 
     recover();
     await net.run(60 * minuteMs);
