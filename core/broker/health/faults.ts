@@ -85,7 +85,7 @@ function toFaultRecord(
     what,
     resource,
     error: error.slice(0, maxErrorLength),
-    since: Math.min(since ?? now, previous?.since ?? now),
+    since: Math.min(since ?? now, previous?.since ?? Number.POSITIVE_INFINITY),
     seenAt: now,
     expiresAt: Math.max(now + retryInMs + retryMarginMs, previous?.expiresAt ?? 0),
   };

@@ -93,6 +93,8 @@ async function reportMessages(
     what: `has set aside ${messages} that it could not send to ${describeTarget(target)}`,
     resource: getTargetKey(target),
     error: why,
+    // The target failed for a minute before this queue was opened, so status shows no gap.
+    since: now - 60_000,
   };
   await reportFault(stateStore, fault, now);
 }

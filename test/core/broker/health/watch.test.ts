@@ -1,0 +1,75 @@
+import { expect, it } from "vitest";
+import { createAddressResolver } from "../../../../aws/shared/addresses.ts";
+import { checkHealth } from "../../../../core/broker/health/check.ts";
+import { clearFault, getStallId } from "../../../../core/broker/health/faults.ts";
+import { watchSources } from "../../../../core/broker/health/watch.ts";
+import { type BridgeState, runningState } from "../../../../core/jms-bridge/state.ts";
+import { aBrokerConfig } from "../../../support/broker-config.ts";
+import { sha256 } from "../../../support/hash.ts";
+import { createMemoryStateStore } from "../../../support/memory/state-store.ts";
+
+interface Scene {
+  /** The messages in the bridge's source at each tick. */
+  readonly depths: readonly number[];
+  readonly bridge?: object;
+  readonly state?: Partial<BridgeState>;
+  readonly makesProgress?: boolean;
+}
+
+const arn = "arn:aws:sqs:us-east-1:000000000000:source";
+const polled = { source: { arn, roleArn: "arn:aws:iam::000000000000:role/reader" } };
+
+it.each<[string, Scene, string[]]>([
+  ["is unread at two ticks", { depths: [1, 1] }, []],
+  ["is unread at three ticks", { depths: [1, 1, 1] }, ["makes no progress with 1 message"]],
+  ["is empty at one tick", { depths: [1, 1, 0, 1, 1] }, []],
+  ["is busy", { depths: [5, 5, 200_000, 200_000], makesProgress: true }, []],
+  [
+    "waits for a full batch",
+    { depths: [1, 1, 1, 1, 1], bridge: { maxBatchSize: 10, maxBatchTime: -1 } },
+    [],
+  ],
+  ["belongs to a paused bridge", { depths: [1, 1, 1], state: { paused: true } }, []],
+  [
+    "belongs to a failed bridge",
+    { depths: [0], state: { phase: "failed" } },
+    ["has a bridge that is failed"],
+  ],
+  ["is not polled", { depths: [0, 0, 0, 0], bridge: polled }, ["does not poll the source"]],
+])(
+  "checks a bridge's source that %s",
+  async (_, { depths, bridge, state, makesProgress }, expected) => {
+    const definition = {
+      name: "b",
+      source: { arn },
+      target: { broker: "us", destination: "queue://target" },
+      qualityOfServiceMode: "DUPLICATES_OK" as const,
+      ...bridge,
+    };
+    const input = {
+      network: "n",
+      brokers: { us: { region: "us-east-1" } },
+      jmsBridges: [definition],
+    };
+    const config = aBrokerConfig(input, "us");
+    const { own } = createAddressResolver(config, sha256);
+    const stateStore = createMemoryStateStore();
+    let faults: readonly { readonly what: string }[] = [];
+    for (const [minute, depth] of depths.entries()) {
+      const ports = {
+        stateStore,
+        countUnfinished: async (queueArn: string) => (queueArn === arn ? depth : 0),
+        readBridgeState: async () => ({ ...runningState, ...state }),
+      };
+      const now = minute * 60_000;
+      faults = [
+        ...(await watchSources(ports, config, own, now)),
+        ...(await checkHealth(ports, now)),
+      ];
+      if (makesProgress) await clearFault(stateStore, getStallId("source"));
+    }
+    expect(faults.map(({ what }) => what)).toEqual(
+      expected.map((text) => expect.stringContaining(text)),
+    );
+  },
+);
