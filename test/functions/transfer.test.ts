@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { TransferOutcome } from "../../core/jms-bridge/outcome.ts";
 import { createTransferObserver, type TransferObserver } from "../../functions/telemetry/bridge.ts";
 import { createTransferHandler } from "../../functions/transfer.ts";
@@ -50,6 +50,20 @@ describe("transfer handler", () => {
     expect(await handler(anEvent(["a", "b"]), aContext())).toEqual({ batchItemFailures: [] });
     expect(bodies("target")).toEqual(["a", "b"]);
     expect(observed.map(({ verdict }) => verdict)).toEqual(["handed-over", "handed-over"]);
+  });
+
+  test.each([
+    ["a source without a redrive policy", Number.POSITIVE_INFINITY, undefined, 1],
+    ["a source that would soon dead-letter it", 5, undefined, 0],
+    ["the retry queue", Number.POSITIVE_INFINITY, ordersArn, 0],
+  ])("after an error, hastens a batch only if that is safe: %s", async (_, limit, arn, delays) => {
+    const { handler, ports, redelivery } = setUpHandler();
+    const denied = () => Promise.reject(new Error("denied"));
+    Object.assign(ports.store, { read: denied, readRecent: denied });
+    ports.queueInfo.readMaxReceiveCount = async () => limit;
+    const delay = vi.spyOn(redelivery, "delay");
+    await expect(handler(anEvent(['{"attempt":"a"}'], arn), aContext())).rejects.toThrow("denied");
+    expect(delay).toHaveBeenCalledTimes(delays);
   });
 
   test("returns no failures when the target is unavailable", async () => {

@@ -111,7 +111,7 @@ function NextStep({
         Inspect
       </a>
     );
-  if (kind === "handler" || command[0] === "durables")
+  if (kind === "handler")
     return (
       <a class="button" href={toHref("consumers")}>
         Inspect
@@ -121,7 +121,7 @@ function NextStep({
   if (name)
     return (
       <a class="button" href={toHref("destinations", { name, broker })}>
-        Why?
+        {command[0] === "durables" ? "Inspect" : "Why?"}
       </a>
     );
   return <Command args={command} />;

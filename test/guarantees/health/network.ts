@@ -1,0 +1,254 @@
+import { expect, onTestFinished } from "vitest";
+import { connectAdmin } from "../../../admin/connect.ts";
+import { sha256 } from "../../../aws/crypto/keys.ts";
+import type { NetworkInput } from "../../../core/config/define-network.ts";
+import { getBrokerAddresses } from "../../../core/destination/addresses.ts";
+import { brokerId } from "../../../core/ids.ts";
+import { parseNetworkOrThrow } from "../../../infra/config/read-network.ts";
+import { synthesise } from "../../../local/synthesise.ts";
+import { accountId as account } from "../../../local/template/resource-type.ts";
+import { takeDenials } from "../../support/iam/denials.ts";
+import { checkObservation } from "../../support/iam/recorder.ts";
+import {
+  type Call,
+  deployVirtually,
+  type Interference,
+} from "../../support/virtual-aws/account.ts";
+import type { Input } from "../../support/virtual-aws/tables.ts";
+
+const minuteMs = 60_000;
+export const us = getBrokerAddresses(
+  "n",
+  { id: brokerId("us"), region: "us-east-1", account },
+  sha256,
+);
+export const eu = getBrokerAddresses(
+  "n",
+  { id: brokerId("eu"), region: "eu-west-1", account },
+  sha256,
+);
+const archive = eu.queueArn("archive");
+const subscriber = eu.queueArn("subscriber");
+
+const input: NetworkInput = {
+  network: "n",
+  deployment: { alarmTopic: "alarms" },
+  brokers: {
+    us: {
+      region: "us-east-1",
+      queues: ["local", "orders", "orders.fifo", "late"],
+      topics: ["prices", "news", "copied"],
+      consumers: [{ destination: "queue://local" }],
+      autoCreateDestinations: ["queue://auto.>"],
+      virtualDestinations: [{ compositeTopic: "copied", forwardTo: ["queue://local"] }],
+      networkConnectors: [{ name: "link", to: "eu" }],
+    },
+    eu: {
+      region: "eu-west-1",
+      queues: ["orders", "orders.fifo", "late"],
+      topics: ["prices", "news"],
+      consumers: ["queue://orders", "queue://orders.fifo", "topic://prices"].map((destination) => ({
+        destination,
+      })),
+    },
+  },
+  jmsBridges: [
+    {
+      name: "archive",
+      source: { broker: "us", destination: "queue://done" },
+      target: { arn: archive },
+      qualityOfServiceMode: "ONCE_AND_ONLY_ONCE",
+    },
+  ],
+};
+const stacks = synthesise(parseNetworkOrThrow(input, account), {});
+for (const stack of stacks) checkObservation({ stack });
+const faultAlarms: Input[] = stacks
+  .flatMap(({ template }) => Object.values(template.Resources))
+  .filter(
+    ({ Type, Properties }) =>
+      Type === "AWS::CloudWatch::Alarm" && Properties?.Namespace === "SpanMQ",
+  )
+  .map(({ Properties }) => Properties);
+
+/** Where each message of `runTraffic` must end up, by its body. */
+const expected: Readonly<Record<string, string>> = {
+  local: us.queueArn(us.queue("local")),
+  orders: eu.queueArn(eu.queue("orders")),
+  "orders.fifo": eu.queueArn(eu.queue("orders.fifo")),
+  "auto.new": us.queueArn(us.queue("auto.new")),
+  late: eu.queueArn(eu.queue("late")),
+  prices: subscriber,
+  published: subscriber,
+  copied: us.queueArn(us.queue("local")),
+  done: archive,
+};
+const newsQueue = eu.queueArn(eu.clientQueue("client.news.topic"));
+
+/** Starts two linked brokers and a bridge, and returns just after a tick. */
+export async function startHealthNetwork() {
+  const calls: Call[] = [];
+  const aws = await deployVirtually(stacks, (call) => calls.push(call));
+  const { queues, topics } = aws.cloud;
+  onTestFinished(() => expectPermitted(calls));
+  for (const arn of [archive, subscriber]) queues.create(arn);
+  topics.subscribe(eu.topicArn(eu.topic("prices")), subscriber);
+  await aws.run(2 * minuteMs + 1_000);
+  const admin = await connectAdmin({
+    network: "n",
+    brokers: [us, eu].map(({ location: { id, region } }) => ({
+      broker: id,
+      region,
+      env: aws.environmentFor(region),
+    })),
+  });
+  let heartbeatAt = Number.POSITIVE_INFINITY;
+
+  const holds = (arn: string, body: string) =>
+    queues
+      .peek(arn)
+      .some((message) => message.body === body || message.body.includes(`"Message":"${body}"`));
+  const listUndelivered = () =>
+    Object.keys(expected).filter((body) => !holds(expected[body] as string, body));
+  const publish = (topic: string, body = topic) =>
+    topics.publish(us.topicArn(us.topic(topic)), { body, attributes: {} });
+
+  function send(body: string, destination = `queue://${body}`): void {
+    const wire = { body, attributes: { destination: { type: "String", value: destination } } };
+    if (!body.endsWith(".fifo")) queues.send(us.queueArn(us.ingressQueue), wire);
+    else
+      queues.send(us.queueArn(us.ingressFifoQueue), wire, {
+        order: { group: "g", deduplicationId: body },
+      });
+  }
+
+  /** A client at `eu` consumes a queue that has a backlog at `us`, and a topic that is new to it. */
+  function sendHeartbeat(): void {
+    const consumers = [
+      { id: "late", destination: "queue://late", priority: 0 },
+      { id: "news", destination: "topic://news", priority: 0 },
+    ];
+    const state = {
+      connection: "client",
+      counter: Date.now(),
+      consumers,
+      closed: false,
+      readsBase64: true,
+    };
+    const body = JSON.stringify({ event: "connection", state });
+    queues.send(eu.queueArn(eu.controlQueue), { body, attributes: {} });
+    heartbeatAt = Date.now() + minuteMs;
+  }
+
+  async function run(ms: number): Promise<void> {
+    const until = Date.now() + ms;
+    while (heartbeatAt <= until) {
+      await aws.run(heartbeatAt - Date.now());
+      sendHeartbeat();
+    }
+    await aws.run(until - Date.now());
+  }
+
+  /** Whether the alarm's metric breaches its threshold in the minute that ended `minutesAgo`. */
+  function isBreached(
+    { MetricName, Dimensions, Threshold, TreatMissingData }: Input,
+    minutesAgo = 0,
+  ) {
+    const end = Date.now() - minutesAgo * minuteMs;
+    const values = aws.metrics
+      .filter(({ _aws: { Timestamp } }) => end - minuteMs < Timestamp && Timestamp <= end)
+      .filter((line) => line._aws.CloudWatchMetrics[0].Dimensions[0].length === Dimensions.length)
+      .filter((line) => Dimensions.every(({ Name, Value }: Input) => line[Name] === Value))
+      .flatMap((line) => line[MetricName] ?? []);
+    return values.length === 0
+      ? TreatMissingData === "breaching"
+      : Math.max(...values) >= Threshold;
+  }
+
+  const isAnyBreached = () => faultAlarms.some((alarm) => isBreached(alarm));
+
+  return {
+    run,
+    /** Waits for the retries, which are up to 30 minutes apart, and for the faults to end. */
+    async recover(): Promise<void> {
+      for (let minutes = 0; minutes < 30 && listUndelivered().length > 0; minutes += 1)
+        await run(minuteMs);
+      await run(2 * minuteMs);
+      for (let minutes = 0; minutes < 30 && isAnyBreached(); minutes += 1) await run(minuteMs);
+    },
+    send,
+    /** SNS then sends the link's messages to its undelivered queue. The brokers can still send. */
+    rejectSnsDeliveries(): void {
+      const { publish: publishToTopic } = topics;
+      const inbound = eu.queueArn(eu.inboundQueue(us.location.id, "link"));
+      topics.publish = (...args) => {
+        queues.blocked.add(inbound);
+        const id = publishToTopic(...args);
+        queues.blocked.delete(inbound);
+        return id;
+      };
+    },
+    restartFunctions: aws.restartFunctions,
+    /** Returns a function that counts the calls that were interfered with. */
+    interfere(interference?: Interference): () => number {
+      let count = 0;
+      aws.interfere((call) => {
+        const result = interference?.(call);
+        if (result) count += 1;
+        return result;
+      });
+      return () => count;
+    },
+    /** Sends one message along each path. Nothing follows them, so each fault is seen seldom. */
+    async runTraffic(ms: number): Promise<void> {
+      for (const body of ["local", "orders", "orders.fifo", "auto.new", "done"]) send(body);
+      send("published", "topic://prices");
+      queues.send(us.queueArn(us.queue("late")), { body: "late", attributes: {} });
+      for (const topic of ["prices", "copied"]) publish(topic);
+      sendHeartbeat();
+      await run(ms / 2);
+      publish("news");
+      await run(ms / 2);
+    },
+    listMissing: () => [...listUndelivered(), ...(holds(newsQueue, "news") ? [] : ["news"])],
+    /** A subscriber has no claim to messages from before it was ready, so this sends another. */
+    async listLost(): Promise<readonly string[]> {
+      publish("news", "later news");
+      await run(1_000);
+      return [...listUndelivered(), ...(holds(newsQueue, "later news") ? [] : ["later news"])];
+    },
+    /** `spanmq status` exits with 1 if there are any. */
+    async listErrors(): Promise<readonly string[]> {
+      const { healthy, problems } = await admin.status();
+      const errors = problems.filter(({ severity }) => severity === "error");
+      expect(healthy).toBe(errors.length === 0);
+      return errors.map(({ message }) => message);
+    },
+    listBreachedMetrics: () =>
+      faultAlarms.filter((alarm) => isBreached(alarm)).map((alarm) => alarm.AlarmDescription),
+    listAlarms: () =>
+      faultAlarms
+        .filter((alarm) =>
+          Array.from({ length: alarm.EvaluationPeriods }).every((_, ago) => isBreached(alarm, ago)),
+        )
+        .map((alarm) => alarm.AlarmDescription),
+    listFaultWrites: () => calls.filter(({ input }) => /^(call|work)\|/.test(input.Item?.sk?.S)),
+  };
+}
+
+const checkedCalls = new Set<string>();
+
+/** Reporting a fault needs permissions that no healthy network uses. */
+function expectPermitted(calls: readonly Call[]): void {
+  for (const call of calls) {
+    const { caller: token, operation, input } = call;
+    const { QueueUrl, QueueName, TopicArn, TableName, Key = input.Item } = input;
+    const id = [token, operation, QueueUrl, QueueName, TopicArn, TableName, Key?.pk?.S].join();
+    if (checkedCalls.has(id) || token === undefined) continue;
+    // The check knows only the emulator's mappings.
+    if (operation === "UpdateEventSourceMapping") continue;
+    checkedCalls.add(id);
+    checkObservation({ call, token });
+  }
+  expect(takeDenials()).toEqual([]);
+}

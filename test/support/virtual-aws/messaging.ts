@@ -1,0 +1,142 @@
+import { toAttributes } from "../../../aws/shared/codec.ts";
+import type { BacklogRecord } from "../../../core/ports/queues.ts";
+import { accountId } from "../../../local/template/resource-type.ts";
+import type { MemoryCloud } from "../memory/cloud.ts";
+import type { Input } from "./tables.ts";
+
+export function createAwsError(name: string, message: string): Error {
+  return Object.assign(new Error(message), { name, $fault: "client" });
+}
+
+/** The operations of SQS and SNS on the simulator's queues and topics. */
+export function createMessagingOperations({ queues, topics }: MemoryCloud) {
+  const settings = new Map<string, { Attributes: Input; Tags: Input }>();
+
+  function findQueue({ QueueUrl }: Input, region: string) {
+    const arn = `arn:aws:sqs:${region}:${accountId}:${QueueUrl.split("/").at(-1)}`;
+    if (!queues.exists(arn))
+      throw createAwsError("QueueDoesNotExist", "The specified queue does not exist.");
+    return { arn, Attributes: {}, Tags: {}, ...settings.get(arn) };
+  }
+
+  function forEachEntry(input: Input, region: string, apply: (arn: string, entry: Input) => void) {
+    const { arn } = findQueue(input, region);
+    for (const entry of input.Entries) apply(arn, entry);
+    return { Successful: input.Entries };
+  }
+
+  function receive(
+    arn: string,
+    max: number,
+    seconds = settings.get(arn)?.Attributes.VisibilityTimeout,
+  ) {
+    return (queues.receive(arn, max, 1_000 * (seconds ?? 30)) ?? []).map(toSqsMessage);
+  }
+
+  const sqs = {
+    CreateQueue({ QueueName, Attributes = {}, tags: Tags = {} }: Input, region: string) {
+      const arn = `arn:aws:sqs:${region}:${accountId}:${QueueName}`;
+      queues.create(arn);
+      if (!settings.has(arn)) settings.set(arn, { Attributes, Tags });
+      return { QueueUrl: `https://sqs.${region}.amazonaws.com/${accountId}/${QueueName}` };
+    },
+    DeleteQueue: (input: Input, region: string) => queues.delete(findQueue(input, region).arn),
+    SetQueueAttributes: (input: Input, region: string) =>
+      Object.assign(findQueue(input, region).Attributes, input.Attributes),
+    GetQueueAttributes(input: Input, region: string) {
+      const { arn, Attributes } = findQueue(input, region);
+      const depth = queues.depth(arn);
+      return {
+        Attributes: {
+          ...Attributes,
+          ApproximateNumberOfMessages: String(depth?.visible),
+          ApproximateNumberOfMessagesNotVisible: String(depth?.inFlight),
+          ApproximateNumberOfMessagesDelayed: String(depth?.delayed),
+        },
+      };
+    },
+    ListQueueTags: findQueue,
+    TagQueue: (input: Input, region: string) =>
+      Object.assign(findQueue(input, region).Tags, input.Tags),
+    UntagQueue(input: Input, region: string) {
+      for (const key of input.TagKeys) delete findQueue(input, region).Tags[key];
+    },
+    SendMessageBatch: (input: Input, region: string) =>
+      forEachEntry(input, region, (arn, entry) =>
+        queues.send(arn, toWire(entry), { delaySeconds: entry.DelaySeconds, ...toOrder(entry) }),
+      ),
+    ReceiveMessage: (input: Input, region: string) => ({
+      Messages: receive(
+        findQueue(input, region).arn,
+        input.MaxNumberOfMessages,
+        input.VisibilityTimeout,
+      ),
+    }),
+    DeleteMessageBatch: (input: Input, region: string) =>
+      forEachEntry(input, region, (arn, entry) => queues.remove(arn, entry.ReceiptHandle)),
+    ChangeMessageVisibilityBatch: (input: Input, region: string) =>
+      forEachEntry(input, region, (arn, { ReceiptHandle, VisibilityTimeout }) =>
+        queues.changeVisibility(arn, ReceiptHandle, VisibilityTimeout),
+      ),
+  };
+
+  const sns = {
+    CreateTopic({ Name }: Input, region: string) {
+      const TopicArn = `arn:aws:sns:${region}:${accountId}:${Name}`;
+      topics.create(TopicArn);
+      return { TopicArn };
+    },
+    GetTopicAttributes: () => ({ Attributes: {} }),
+    PublishBatch({ TopicArn, PublishBatchRequestEntries: entries }: Input) {
+      for (const entry of entries) topics.publish(TopicArn, toWire(entry), toOrder(entry).order);
+      return { Successful: entries };
+    },
+    Subscribe({ TopicArn, Endpoint, Attributes }: Input) {
+      const { deadLetterTargetArn } = JSON.parse(Attributes?.RedrivePolicy ?? "{}");
+      return { SubscriptionArn: topics.subscribe(TopicArn, Endpoint, deadLetterTargetArn) };
+    },
+    Unsubscribe: ({ SubscriptionArn }: Input) => topics.unsubscribe(SubscriptionArn),
+    SetSubscriptionAttributes: ({ SubscriptionArn, AttributeValue }: Input) =>
+      topics.filter(SubscriptionArn, AttributeValue),
+    ListSubscriptionsByTopic: ({ TopicArn }: Input) => ({
+      Subscriptions: topics
+        .subscriptions(TopicArn)
+        .map(({ arn, queueArn }) => ({ SubscriptionArn: arn, Endpoint: queueArn })),
+    }),
+  };
+  return { sqs, sns, receive };
+}
+
+function toWire({ MessageBody, Message, MessageAttributes = {} }: Input) {
+  const attributes = Object.keys(MessageAttributes).map((name) => {
+    const { DataType: type, StringValue: value } = MessageAttributes[name];
+    return [name, { type, value }];
+  });
+  return { body: MessageBody ?? Message, attributes: Object.fromEntries(attributes) };
+}
+
+function toOrder({ MessageGroupId: group, MessageDeduplicationId: deduplicationId }: Input) {
+  return deduplicationId ? { order: { group, deduplicationId } } : {};
+}
+
+function toSqsMessage({
+  id,
+  receipt,
+  body,
+  attributes,
+  sentAt,
+  receiveCount,
+  group,
+}: BacklogRecord): Input {
+  return {
+    MessageId: id,
+    ReceiptHandle: receipt,
+    Body: body,
+    MessageAttributes: toAttributes(attributes),
+    Attributes: {
+      SentTimestamp: String(sentAt),
+      ApproximateReceiveCount: String(receiveCount),
+      ...(group && { MessageGroupId: group, SequenceNumber: id }),
+    },
+  };
+}

@@ -1,0 +1,87 @@
+import { ConditionalCheckFailedException } from "@aws-sdk/client-dynamodb";
+
+// biome-ignore lint/suspicious/noExplicitAny: the input of any SDK command
+export type Input = any;
+type Item = Record<string, { S?: string; N?: string }>;
+
+/** DynamoDB's operations in memory, with the expressions that SpanMQ uses. */
+export function createTableOperations() {
+  const tables = new Map<string, Map<string, Item>>();
+  const getTable = (name: string) => tables.get(name) as Map<string, Item>;
+  const toKey = ({ pk, sk, claim }: Item) => claim?.S ?? `${pk?.S} ${sk?.S}`;
+
+  function write(input: Input, change: (item: Item) => Item | undefined) {
+    const [table, key] = [getTable(input.TableName), toKey(input.Key ?? input.Item)];
+    const Item = table.get(key);
+    if (!meetsCondition(input, Item ?? {}))
+      throw Object.assign(new ConditionalCheckFailedException({ message: "", $metadata: {} }), {
+        Item,
+      });
+    const Attributes = change({ ...Item, ...input.Key });
+    if (Attributes) table.set(key, Attributes);
+    else table.delete(key);
+    return { Attributes };
+  }
+
+  return {
+    CreateTable: ({ TableName }: Input) => void tables.set(TableName, new Map()),
+    DescribeTable: ({ TableName }: Input) => ({ Table: { TableId: TableName } }),
+    GetItem: ({ TableName, Key }: Input) => ({ Item: getTable(TableName).get(toKey(Key)) }),
+    BatchGetItem: ({ RequestItems }: Input) => ({
+      Responses: Object.fromEntries(
+        Object.keys(RequestItems).map((name) => [
+          name,
+          RequestItems[name].Keys.flatMap((key: Item) => getTable(name).get(toKey(key)) ?? []),
+        ]),
+      ),
+    }),
+    Query: ({ TableName, ExpressionAttributeValues: values }: Input) => ({
+      Items: [...getTable(TableName).values()].filter(({ pk }) => pk?.S === values[":pk"].S),
+    }),
+    PutItem: (input: Input) => write(input, () => input.Item),
+    DeleteItem: (input: Input) => write(input, () => undefined),
+    UpdateItem: (input: Input) => write(input, (item) => applyUpdate(input, item)),
+    BatchWriteItem({ RequestItems }: Input) {
+      for (const name of Object.keys(RequestItems))
+        for (const { PutRequest } of RequestItems[name])
+          getTable(name).set(toKey(PutRequest.Item), PutRequest.Item);
+    },
+  };
+}
+
+function meetsCondition(input: Input, item: Item): boolean {
+  const read = (operand = "") => {
+    const value = input.ExpressionAttributeValues?.[operand] ?? item[operand];
+    return value?.N === undefined ? value?.S : Number(value.N);
+  };
+  function holds(term: string): boolean {
+    const [left = "", operator, right] = term.split(" ");
+    if (left === "NOT") return !holds(term.slice(4));
+    if (left === "attribute_not_exists") return read(operator) === undefined;
+    if (operator === "=") return read(left) === read(right);
+    if (operator === "<=") return read(left) <= read(right);
+    if (operator === ">") return read(left) > read(right);
+    throw new Error(`add the condition "${term}" to test/support/virtual-aws/tables.ts`);
+  }
+  const condition = resolveNames(input, input.ConditionExpression).replace(/[()]/g, " ");
+  return (
+    condition === "" ||
+    condition.split(" OR ").some((part) => part.split(" AND ").every((term) => holds(term.trim())))
+  );
+}
+
+function applyUpdate(input: Input, item: Item): Item {
+  for (const clause of resolveNames(input, input.UpdateExpression).split(/ (?=SET|ADD|REMOVE)/))
+    for (const action of clause.replace(/^\w+ /, "").split(", ")) {
+      const [name = "", operand = ""] = action.split(/ = | /);
+      const value = input.ExpressionAttributeValues?.[operand];
+      if (clause.startsWith("REMOVE")) delete item[name];
+      else if (clause.startsWith("SET")) item[name] = value;
+      else item[name] = { N: String(Number(item[name]?.N ?? 0) + Number(value.N)) };
+    }
+  return item;
+}
+
+function resolveNames({ ExpressionAttributeNames: names }: Input, expression = ""): string {
+  return expression.replace(/#\w+/g, (name) => names[name]);
+}
