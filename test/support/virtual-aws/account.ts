@@ -219,8 +219,6 @@ export async function deployVirtually(stacks: readonly Stack[], observe: (call: 
   };
 }
 
-export type VirtualAccount = Awaited<ReturnType<typeof deployVirtually>>;
-
 /** Answers below SpanMQ's own middleware, and above the SDK's retries and serialisation. */
 function answerSdkCalls(answer: (call: Call, limitMs: number) => Promise<unknown>): void {
   const base = Object.getPrototypeOf(SQSClient.prototype);
