@@ -9,10 +9,10 @@ export function getBackOffSeconds(receiveCount: number): number {
 }
 
 /**
- * Like `getBackOffSeconds`, but at most a minute for the first 200 receives. A FIFO message may
+ * Like `getBackOffSeconds`, but at most a minute for the first 100 receives. A FIFO message may
  * have used those up while it waited for a handover, and a long delay would block its whole group.
  */
 export function getFifoBackOffSeconds(receiveCount: number): number {
   const seconds = getBackOffSeconds(receiveCount);
-  return receiveCount > 200 ? seconds : Math.min(seconds, 60);
+  return receiveCount > 100 ? seconds : Math.min(seconds, 60);
 }

@@ -3,8 +3,16 @@ import type { LinkId } from "../ids.ts";
 import type { Message } from "../message/message.ts";
 import type { BacklogQueue, Plan } from "../routing/plan.ts";
 import type { Candidate, DestinationView } from "../routing/view.ts";
-import { type FifoRoute, type Handover, hasFormerRoute, isSameRoute } from "./handover.ts";
-import { hasNoReceiver, hasSharedConsumers } from "./routes.ts";
+import {
+  type FifoRoute,
+  type FormerRoute,
+  type Handover,
+  hasFormerRoute,
+  isSameRoute,
+  maxHandoverWaitMs,
+} from "./handover.ts";
+import { getStalledMs, stalledAfterMs } from "./progress.ts";
+import { getPlanRoute, hasNoReceiver, hasSharedConsumers } from "./routes.ts";
 
 /** A message of a FIFO queue that is being handed over, and where it comes from. */
 interface HandoverMessage {
@@ -36,18 +44,22 @@ export function planDuringHandover(routable: HandoverMessage, context: HandoverC
   const { message, heldIn } = routable;
   const { stages } = context.handover;
   const stage = findStage(routable, context);
-  const isBehind = stages
+  const awaited = stages
     .slice(0, stage)
     .flat()
-    .some((route) => !hasVisited(message, route, context));
-  const hold: Plan = { plan: "rest", destination: message.destination, reason: "handover" };
-  if (heldIn?.to === "queue") return isBehind ? hold : context.planRoute({ skipsBacklog: true });
-
+    .filter((route) => !hasVisited(message, route, context));
   const isEarlier = stage < stages.length;
-  const skipsBacklog = isEarlier || isKeptOutOfBacklog(routable, context);
+  const skipsBacklog = isEarlier || heldIn !== undefined || isKeptOutOfBacklog(routable, context);
   const plan = context.planRoute({ skipsBacklog });
+  const isBehind = awaited.some((route) => !followsOnStalledRoute(plan, route, context));
+  const hold: Plan = { plan: "rest", destination: message.destination, reason: "handover" };
+  if (heldIn?.to === "queue") return isBehind ? hold : plan;
+
   if (!isBehind && plan.plan !== "rest") return plan;
-  const mayStay = heldIn !== undefined || context.now < context.handover.holdsAtSourceUntil;
+  // A replayed message stays longer, until a stalled route has been abandoned and reported.
+  const { holdsAtSourceUntil } = context.handover;
+  const stayUntil = holdsAtSourceUntil + (isEarlier ? maxHandoverWaitMs : 0);
+  const mayStay = heldIn !== undefined || context.now < stayUntil;
   if (!mayStay) return isBehind ? hold : plan;
   if (isEarlier) return !isBehind && mayReturnToBacklog(plan, context) ? plan : stay;
   return mayWaitInBacklog(routable, plan, context) ? hold : stay;
@@ -98,6 +110,17 @@ function hasVisited(
 ): boolean {
   if (route.to !== "link") return false;
   return links.some(({ link, to }) => link === route.link && brokerPath.includes(to));
+}
+
+/**
+ * A message that takes a former route lands behind the earlier ones on it. It normally waits anyway,
+ * so that the route can become empty. Once the route has stalled, waiting does not help.
+ */
+function followsOnStalledRoute(plan: Plan, route: FormerRoute, { now }: HandoverContext): boolean {
+  const taken = getPlanRoute(plan);
+  return (
+    taken !== undefined && isSameRoute(taken, route) && getStalledMs(route, now) >= stalledAfterMs
+  );
 }
 
 /**

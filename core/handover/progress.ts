@@ -28,18 +28,18 @@ export function withCount(route: FormerRoute, count: number, now: number): Forme
 }
 
 /**
- * Returns how many messages a link's count stands for. All FIFO destinations share its inbound
- * queue, so a busy one is never empty. It is disregarded once it has grown, which shows other
- * traffic, and SQS has had time to redeliver the messages of a crashed invocation.
+ * Whether a link's count may consist only of other destinations' messages. They share its inbound
+ * queue, so a busy one is never empty. This needs the queue to have grown, and SQS to have had time
+ * to redeliver the messages of a crashed invocation.
  */
-export function getLinkCount(
+export function mayBeOtherTraffic(
   { count, inbound }: { readonly count: number; readonly inbound: number },
   { remaining }: FormerRoute,
   { changedAt }: Handover,
   now: number,
-): number {
+): boolean {
   const hasGrown = remaining !== undefined && inbound > remaining;
-  return count === 0 && hasGrown && now >= changedAt + maxTransitMs ? 0 : count + inbound;
+  return count === 0 && hasGrown && now >= changedAt + maxTransitMs;
 }
 
 export function getStalledMs({ progressAt }: FormerRoute, now: number): number {

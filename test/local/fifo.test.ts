@@ -8,7 +8,10 @@ import type { Connection } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
 import { eventually } from "../support/eventually.ts";
 
-const declared = { queues: ["orders.fifo", "poisoned.fifo"], topics: ["prices.fifo"] };
+const declared = {
+  queues: ["orders.fifo", "owned.fifo", "poisoned.fifo"],
+  topics: ["prices.fifo"],
+};
 const { clients, connectTo } = useNetwork(
   {
     network: "test",
@@ -49,6 +52,34 @@ describe("FIFO destinations across a link", () => {
     await eu.ready();
     await sendAll(us.send, "orders.fifo");
     await eventually(() => byGroup(received)).toEqual(inOrder);
+    await eu.close();
+  });
+
+  test("a group stays in order when its exclusive owner closes while the producer sends", async () => {
+    const [us, eu] = [await connectTo("us"), await connectTo("eu")];
+    const sent = Array.from({ length: 20 }, (_, n) => String(n));
+    const send = async (texts: readonly string[]) => {
+      for (const text of texts) await us.send("owned.fifo", text, { groupId: "g" });
+    };
+    const handled: string[] = [];
+    const third = Promise.withResolvers<void>();
+    const closing = Promise.withResolvers<void>();
+    const owner = await eu.consume(
+      "owned.fifo",
+      async ({ text }) => {
+        if (handled.push(text) < 3) return;
+        third.resolve();
+        await closing.promise;
+      },
+      { exclusive: true, priority: 1 },
+    );
+    await eu.consume("owned.fifo", ({ text }) => handled.push(text), { exclusive: true });
+    await eu.ready();
+    await Promise.all([send(sent.slice(0, 10)), third.promise]);
+    const closed = owner.close();
+    closing.resolve();
+    await Promise.all([closed, send(sent.slice(10))]);
+    await eventually(() => handled).toEqual(sent);
     await eu.close();
   });
 

@@ -1,4 +1,5 @@
 import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
+import { isFifo } from "../../../destination/fifo.ts";
 import {
   type FormerRoute,
   type Handover,
@@ -8,10 +9,10 @@ import {
 } from "../../../handover/handover.ts";
 import { isOnlyRoute } from "../../../handover/moves.ts";
 import {
-  getLinkCount,
   getNextCheckTime,
   getStalledMs,
   hasSettled,
+  mayBeOtherTraffic,
   replaceRoute,
   stalledAfterMs,
   withCount,
@@ -92,10 +93,21 @@ export async function handleHandoverCount(
     (former) => former.to === "link" && former.link === event.visited[0],
   );
   if (!route) return;
-  const count = getLinkCount(event, route, handover, now);
+  const isDone =
+    mayBeOtherTraffic(event, route, handover, now) &&
+    (await hasOtherFifoDestination(ports, stored));
+  const count = isDone ? 0 : event.count + event.inbound;
   const updated = await recordCount({ ports, view: stored.value, now }, route, count);
   if (updated !== route)
     await storeHandover(ports, stored, replaceRoute(handover, route, updated), now);
+}
+
+async function hasOtherFifoDestination(
+  { stateStore }: ControlPorts,
+  { id }: Stored<DestinationView>,
+): Promise<boolean> {
+  const views = await viewRows(stateStore).list();
+  return views.some((other) => other.id !== id && isFifo(other.value.destination));
 }
 
 /** Returns the route with its progress, or undefined if the handover no longer waits for it. */

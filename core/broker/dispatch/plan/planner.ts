@@ -225,7 +225,9 @@ function prepareQueueRoute(
   fullView: DestinationView,
 ) {
   const { now } = context;
-  const { message, arrivedAt } = routable;
+  const { message } = routable;
+  // A handover can keep a message out of the backlog, where its replay delay would have run.
+  const arrivedAt = routable.arrivedAt ?? fullView.handover?.changedAt ?? now;
   const policy = context.getPolicy(message.destination);
   const onwardView = withoutReturnLinks(message, fullView, context.config, context.hash);
   // Replay returns a message to a broker that it has visited. With `selectorAware`, that decision
@@ -235,7 +237,7 @@ function prepareQueueRoute(
   const options = {
     connectors: context.config.connectors,
     ranking: policy,
-    replay: getReplayWindow(policy, message, replayView, arrivedAt ?? now, now),
+    replay: getReplayWindow(policy, message, replayView, arrivedAt, now),
     spent: context.rates.getLimitedLinks(routable),
     full: context.prefetch.getFullLinks(routable),
   };
