@@ -27,7 +27,7 @@ port and path never occurred. FIFO packs and takeovers must occur within ${fifoC
 
 A takeover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
 it stopped waiting for a former consumer, the scenario's order is not checked. The report counts
-these as "abandoned handover".
+these as "abandoned handover". The same applies to a "late send to the backlog".
 
 Embedded scenarios use the real handlers, clients and adapters, with two regions and a
 queue-to-queue JMS bridge. They inject these faults:

@@ -2,7 +2,9 @@ import { describe, expect, test } from "vitest";
 import type { SendRequest } from "../../core/ports/send.ts";
 import { type Disturbance, noDisturbance } from "../support/simulator/disturbance.ts";
 import { type Cell, createBody } from "./cells.ts";
+import { findViolations } from "./invariants.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
+import { runTakeoverScenario } from "./network/takeover-scenario.ts";
 import { traceMessage } from "./network/trace.ts";
 import { runChaos } from "./run.ts";
 
@@ -27,6 +29,16 @@ describe(`random scenarios with injected faults, seed ${seed}`, () => {
         expect.stringContaining("consumer receives from "),
       );
   });
+});
+
+test("FIFO groups stay in order while their consumers change under faults", async () => {
+  const events = new Set<string>();
+  for (let at = 1; at <= 6; at += 1) {
+    const result = await runTakeoverScenario(at);
+    expect(findViolations(result)).toEqual([]);
+    for (const row of result.census.keys()) events.add(row.split(" × ")[0] ?? "");
+  }
+  expect([...events]).toEqual(expect.arrayContaining(["takeover", "pack accepted"]));
 });
 
 test("without clock skew, no claim is taken over from a handler that may still be running", async () => {

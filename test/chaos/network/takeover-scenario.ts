@@ -1,4 +1,4 @@
-import { faultRows } from "../../../core/broker/state/rows.ts";
+import { faultRows, viewRows } from "../../../core/broker/state/rows.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
@@ -48,7 +48,11 @@ export async function runTakeoverScenario(
     injector,
     reader: queue,
   });
-  const net = await simulate(configure(ways, ids, cell), { disturbance: wrapFaults(faults, now) });
+  let hadLateBacklogSend = false;
+  const watched = watchLateBacklogSends(faults, () => {
+    hadLateBacklogSend = true;
+  });
+  const net = await simulate(configure(ways, ids, cell), { disturbance: wrapFaults(watched, now) });
   clock.now = net.now;
 
   const consumers: SimulatedClient[] = [];
@@ -126,6 +130,10 @@ export async function runTakeoverScenario(
     ledger.unordered(sent);
     injector.recordFault("abandoned handover", "control", cell);
   }
+  if (hadLateBacklogSend) {
+    ledger.unordered(sent);
+    injector.recordFault("late send to the backlog", "control", cell);
+  }
   return {
     world: "takeover",
     seed,
@@ -152,6 +160,27 @@ function listReadEarly(net: SimulatedNetwork, at: string, queue: string): readon
   const backlog = findBodies(net.peekQueue(at, queue));
   const routed = listQueuedBodies(net, (arn) => arn.endsWith("sys-ingress.fifo"));
   return routed.some((body) => !backlog.includes(body)) ? backlog : [];
+}
+
+/**
+ * Notices when dispatch repeats a crashed send to a backlog while a handover is running. Later
+ * messages may be in that backlog by then, which is a documented limit.
+ */
+function watchLateBacklogSends<D extends Disturbance>(disturbance: D, onSend: () => void): D {
+  return {
+    ...disturbance,
+    invocation: (given, work, about) => {
+      const send: typeof given.events.send = async (outgoing) => {
+        for (const { event } of outgoing) {
+          if (event.event !== "late-send" || event.route.to !== "queue") continue;
+          const view = await viewRows(given.stateStore).read(event.destination);
+          if (view?.value.handover?.hasLaterBacklog) onSend();
+        }
+        return given.events.send(outgoing);
+      };
+      return disturbance.invocation({ ...given, events: { send } }, work, about);
+    },
+  };
 }
 
 async function hasAbandonedHandover(net: SimulatedNetwork): Promise<boolean> {
