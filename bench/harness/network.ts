@@ -194,8 +194,16 @@ async function announceSubscriber({
   await sendToQueue(sqs, at.queueUrl(at.controlQueue), [
     toEventMessage({ to: at.location.id, event: { event: "connection", state } }),
   ]);
-  const isKnown = async () =>
-    (await stateStore.read("view", "", "topic://quotes"))?.value.subscribers?.queues.length === 1;
+  const readView = async () => (await stateStore.read("view", "", "topic://quotes"))?.value;
+  await until(async () => (await readView()) !== undefined, "broker b creates topic://quotes", 100);
+  // This network has no tick, which would list the new topic's subscriptions.
+  await sendToQueue(sqs, at.queueUrl(at.controlQueue), [
+    toEventMessage({
+      to: at.location.id,
+      event: { event: "discover", destination: "topic://quotes" },
+    }),
+  ]);
+  const isKnown = async () => (await readView())?.subscribers?.queues.length === 1;
   await until(isKnown, "broker b lists the subscribers of topic://quotes", 100);
   return { sqs, url: at.queueUrl(at.clientQueue("bench.c1.topic")) };
 }

@@ -183,8 +183,9 @@ function findSourceQueue(
     .arns()
     .filter((arn) => isFifoName(arn) === isFifoName(destination));
   const named = (part: string) => candidates.find((arn) => arn.includes(part)) ?? "";
+  const feed = isFifoName(destination) ? "-a-sys-feed-" : "-a-sys-feed";
   if (end !== "consumer" && work === "batch")
-    return at === "b" ? named("-b-in-") : named(isPublished ? "-a-sys-feed" : "-a-sys-ingress");
+    return at === "b" ? named("-b-in-") : named(isPublished ? feed : "-a-sys-ingress");
   if (target === "own-queue") return named("-a-s-");
   return silence
     ? named("undelivered")

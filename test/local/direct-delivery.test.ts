@@ -20,10 +20,14 @@ function topicArn(broker: keyof typeof regions) {
 let network: EmbeddedNetwork;
 let connection: Connection | undefined;
 beforeAll(async () => {
-  const broker = { subscriptionGrace: 0, topics: ["prices"] };
+  const broker = { subscriptionGrace: 0 };
   network = await startNetwork({
     network: "net",
-    brokers: { us: { ...broker, region: regions.us }, eu: { ...broker, region: regions.eu } },
+    // A broker that declares the topic never delivers it directly.
+    brokers: {
+      us: { ...broker, region: regions.us, topics: ["prices"] },
+      eu: { ...broker, region: regions.eu },
+    },
     links: ["us <-> eu"],
   });
 }, 60_000);
@@ -89,7 +93,10 @@ test("sends directly to a client's queue, and through SNS once an external queue
     deliveries.push([text, ...brokerPath, destination].join(" ")),
   );
   await connection.ready();
-  await eventually(readSubscribers).toMatchObject({
+  await eventually(async () => {
+    await network.tickNow("eu");
+    return readSubscribers();
+  }).toMatchObject({
     queues: [expect.any(String)],
     links: [expect.any(String)],
     foreign: false,
