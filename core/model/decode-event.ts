@@ -133,11 +133,13 @@ const controlEventSchema = z.discriminatedUnion("event", [
   z.object({
     event: z.literal("late-send"),
     destination: destinationKey,
-    route: z.union([
-      z.strictObject({ to: z.literal("queue") }),
-      z.strictObject({ to: z.literal("private"), queue: nonEmptyString }),
-      z.strictObject({ to: z.literal("link"), link: nonEmptyString }),
-    ]),
+    route: z
+      .union([
+        z.strictObject({ to: z.literal("queue") }),
+        z.strictObject({ to: z.literal("private"), queue: nonEmptyString }),
+        z.strictObject({ to: z.literal("link"), link: nonEmptyString }),
+      ])
+      .optional(),
     counter: nonNegativeInt,
   }),
   z.object({

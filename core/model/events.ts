@@ -111,7 +111,8 @@ export type ControlEvent =
   | {
       readonly event: "late-send";
       readonly destination: DestinationKey;
-      readonly route: FifoRoute;
+      /** Absent if the event only records `counter`, in case the original was lost. */
+      readonly route?: FifoRoute;
       /** The destination's late-send counter, including this send. */
       readonly counter: number;
     }

@@ -172,7 +172,7 @@ function watchLateBacklogSends<D extends Disturbance>(disturbance: D, onSend: ()
     invocation: (given, work, about) => {
       const send: typeof given.events.send = async (outgoing) => {
         for (const { event } of outgoing) {
-          if (event.event !== "late-send" || event.route.to !== "queue") continue;
+          if (event.event !== "late-send" || event.route?.to !== "queue") continue;
           const view = await viewRows(given.stateStore).read(event.destination);
           if (view?.value.handover?.hasLaterBacklog) onSend();
         }

@@ -85,7 +85,7 @@ export async function handleHandoverCount(
   event: CountEvent,
   now: number,
 ): Promise<void> {
-  if (event.path.length > 0) return continueCount(ports, broker, event);
+  if (event.path.length > 0) return continueCount(ports, broker, event, now);
   const stored = await viewRows(ports.stateStore).read(event.destination);
   const handover = stored?.value.handover;
   if (!stored || handover?.changedAt !== event.changedAt) return;

@@ -63,6 +63,7 @@ export async function continueCount(
   ports: ControlPorts,
   broker: BrokerRecord,
   { isReturning, ...event }: CountEvent,
+  now: number,
 ): Promise<void> {
   const { slice: config } = broker;
   const path = event.path.flatMap((id) => config.connectors.filter(({ link }) => link === id));
@@ -76,7 +77,7 @@ export async function continueCount(
   const view = upstream.includes(config.broker)
     ? undefined
     : (await viewRows(ports.stateStore).read(event.destination))?.value;
-  const routes = view ? listOnwardRoutes(config, view, upstream) : [];
+  const routes = view ? listOnwardRoutes(config, view, upstream, now) : [];
   if (view && !isReturning) totals.count += await countLocalQueues(ports, view, routes);
 
   const next = routes
@@ -115,6 +116,7 @@ function listOnwardRoutes(
   config: BrokerConfig,
   { destination, candidates, handover }: DestinationView,
   upstream: readonly BrokerId[],
+  now: number,
 ): FifoRoute[] {
   const policy = resolvePolicy(config.destinationPolicies ?? [], destination);
   const outgoing = listOutgoingConnectors(config);
@@ -138,6 +140,7 @@ function listOnwardRoutes(
     handover !== undefined &&
     hasFormerRoute(handover, "link") &&
     !handover.peerBacklog &&
+    now < handover.holdsAtSourceUntil &&
     !hasFormerRoute(handover, "queue") &&
     !hasSharedConsumers(candidates);
   if (canMove && !waitsForLink) routes.push({ to: "queue" });

@@ -52,11 +52,11 @@ export async function recordLateSend(
   const stored = await viewRows(ports.stateStore).read(destination);
   if (!stored) return;
   const { value: view } = stored;
-  const updated = {
-    ...view,
-    handover: startHandover(view, [route], await readIsBacklogEmpty(ports, view), now),
-    lateSends: Math.max(view.lateSends ?? 0, counter),
-  };
+  const lateSends = Math.max(view.lateSends ?? 0, counter);
+  if (!route && lateSends === view.lateSends) return;
+  const handover =
+    route && startHandover(view, [route], await readIsBacklogEmpty(ports, view), now);
+  const updated = { ...view, lateSends, ...(handover && { handover }) };
   await viewRows(ports.stateStore).write(destination, updated, stored);
   await ports.events.send(listDueHandoverChecks(ports.identity.self, [updated], now));
 }

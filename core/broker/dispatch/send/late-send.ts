@@ -11,7 +11,9 @@ interface LateSendPorts {
   readonly counters: Counters;
 }
 
-const retryAfterMs = 2_000;
+const retryAfterMs = 10_000;
+/** Longer than SQS takes to redeliver a `late-send` event after control has crashed. */
+const releaseDelaySeconds = 420;
 
 /**
  * Asks control for a handover from each route that got a late send. Call it before the settle, so
@@ -37,7 +39,7 @@ export async function reportLateSends(
  * control has started the handover. The message is settled, so its redeliveries are duplicates.
  */
 export function awaitLateSendHandovers(
-  { counters }: LateSendPorts,
+  { identity, events, counters }: LateSendPorts,
   results: readonly MessageDeliveryResult[],
 ): Promise<readonly MessageDeliveryResult[]> {
   async function mustWait({ outcome, delivery }: MessageDeliveryResult): Promise<boolean> {
@@ -45,8 +47,13 @@ export function awaitLateSendHandovers(
     if (!groupRoute) return false;
     if (outcome === "delivered") return findLateRoute(plan, groupRoute) !== undefined;
     if (outcome !== "duplicate") return false;
-    const name = getLateSendCounterName(toDestinationKey(message.destination));
-    return (await counters.add(name, 0)) > groupRoute.lateSends;
+    const destination = toDestinationKey(message.destination);
+    const counter = await counters.add(getLateSendCounterName(destination), 0);
+    if (counter <= groupRoute.lateSends) return false;
+    // A crash may have raised the counter and lost its event. This one then ends the wait.
+    const event = { event: "late-send", destination, counter } as const;
+    await events.send([{ to: identity.self, event, delaySeconds: releaseDelaySeconds }]);
+    return true;
   }
   return Promise.all(
     results.map(async (result) =>

@@ -1,6 +1,9 @@
 import type { EventSender, OutgoingEvent } from "../../../ports/control.ts";
 
-/** Collects the control events of one batch. `flush` sends them in one call, deduplicated. */
+/**
+ * Collects the control events of one batch. `flush` sends them in one call, deduplicated. A
+ * `late-send` goes out at once, because nothing repeats it once its message is settled.
+ */
 export function createEventBuffer(events: EventSender): {
   readonly events: EventSender;
   flush(): Promise<void>;
@@ -9,8 +12,9 @@ export function createEventBuffer(events: EventSender): {
   return {
     events: {
       send: async (batch) => {
+        if (batch.some(({ event }) => event.event === "late-send")) return events.send(batch);
         for (const event of batch) buffered.set(JSON.stringify(event), event);
-        // Nothing is sent before `flush`, so no event can have been dropped yet.
+        // These are not sent before `flush`, so no event can have been dropped yet.
         return { dropped: 0 };
       },
     },

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import { checkHealth } from "../../../../core/broker/health/check.ts";
+import { getLateSendCounterName } from "../../../../core/handover/late-send.ts";
 import type { Message } from "../../../../core/message/message.ts";
 import type { ConsumerOptions } from "../../../support/simulator/client.ts";
 import { Crash } from "../../../support/simulator/disturbance.ts";
@@ -277,4 +278,18 @@ test("a standby that joins or leaves delays no message", async () => {
   await standby.close();
   await keepSending(net, ["g-1"], second);
   expect(handled).toEqual(["g-0", "g-1"]);
+});
+
+test("a group moves on when a crash has counted a late send but not reported it", async () => {
+  const { net, handled, open } = await createScene();
+  await open("a", exclusive);
+  const { ports, control } = net.broker("a");
+  await control.counters.add(getLateSendCounterName(queue), 1);
+  vi.spyOn(net.cloud.queues, "remove").mockImplementationOnce(() => {});
+  const sends = vi.spyOn(ports.targets, "sendBatch");
+  net.sendInOrder("a", queue, ["g-0"]);
+  await net.run(5 * minute);
+  net.sendInOrder("a", queue, ["g-1"]);
+  await net.run(10 * minute);
+  expect([handled, sends.mock.calls.length]).toEqual([["g-0", "g-1"], 2]);
 });
