@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { extractRelease, releases } from "../support/release.ts";
 import { readCommands } from "./support/commands.ts";
 import { readEveryKey } from "./support/configuration.ts";
-import { writeFixture } from "./support/fixtures.ts";
+import { formatCommits, writeFixture } from "./support/fixtures.ts";
 import { laterKeys } from "./support/later-keys.ts";
+import { runLaterReadScenario } from "./support/later-read-scenario.ts";
+import { runLaterWriteScenario } from "./support/later-write-scenario.ts";
 import { readMetricNames } from "./support/metric-names.ts";
 import { readPublicTypes } from "./support/public-types.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
@@ -18,7 +20,13 @@ type Generator = (checkout: string) => Promise<Record<string, unknown>>;
 
 const generatorsByCommit: Record<string, Record<string, Generator>> = {
   [releases["0.1"]]: { names: generateFirstNames, state: generateState },
-  [releases["0.2"]]: { names: generateLaterNames },
+  [formatCommits[2]]: { state: generateReadableState },
+  [formatCommits[3]]: { state: generateReadableState, "later-state": generateReadableLaterState },
+  [releases["0.2"]]: {
+    names: generateLaterNames,
+    state: generateState,
+    "later-state": generateLaterState,
+  },
 };
 
 const [commit = "", part = ""] = process.argv.slice(2);
@@ -68,4 +76,24 @@ async function generateState(checkout: string): ReturnType<Generator> {
     "control-events": events,
     "received-messages": await runReadScenario(checkout, snapshot),
   };
+}
+
+async function generateLaterState(checkout: string): ReturnType<Generator> {
+  const { snapshot, formats } = await runLaterWriteScenario(checkout);
+  return {
+    "later-stored-state": snapshot,
+    "later-written-formats": formats,
+    "later-received-messages": await runLaterReadScenario(checkout, snapshot),
+  };
+}
+
+/** The current code must read what a commit between the releases stored, but need not write it. */
+async function generateReadableState(checkout: string): ReturnType<Generator> {
+  const { "written-formats": _, ...fixtures } = await generateState(checkout);
+  return fixtures;
+}
+
+async function generateReadableLaterState(checkout: string): ReturnType<Generator> {
+  const { "later-written-formats": _, ...fixtures } = await generateLaterState(checkout);
+  return fixtures;
 }

@@ -5,6 +5,8 @@ import { join } from "node:path";
 /** The commit of each released version. */
 export const releases = { "0.1": "192ffa0", "0.2": "0c147ab" } as const;
 
+export type Version = keyof typeof releases;
+
 const cwd = join(import.meta.dirname, "../..");
 
 /** False in a shallow clone. */

@@ -7,6 +7,9 @@ import type { SteppedNetwork } from "./stepped-network.ts";
 /** The messages that each consumer received, in order. */
 export type Inbox = Record<string, ReceivedMessage[]>;
 
+/** The checks share a thread with the clients, so a busy machine slows both alike. */
+const maxChecks = 60;
+
 export function collectInto(inbox: Inbox, consumer: string): (message: ReceivedMessage) => void {
   const messages: ReceivedMessage[] = [];
   inbox[consumer] = messages;
@@ -15,24 +18,27 @@ export function collectInto(inbox: Inbox, consumer: string): (message: ReceivedM
 
 /**
  * Waits for the clients to empty their queues. Returns the queues that still hold messages after
- * 20 seconds. If there are none, no duplicate can arrive later.
+ * `maxChecks`. If there are none, no duplicate can arrive later.
  */
-export async function waitForEmptyQueues(network: SteppedNetwork): Promise<string[]> {
-  const deadline = performance.now() + 20_000;
-  for (;;) {
+export async function waitForEmptyQueues(
+  network: SteppedNetwork,
+  ignored?: RegExp,
+): Promise<string[]> {
+  for (let checks = 1; ; checks += 1) {
+    network.answerClientPolls();
     await network.runUntilIdle();
-    const queues = await findNonEmptyQueues(network);
-    if (queues.length === 0 || performance.now() > deadline) return queues;
-    await sleep(250);
+    const queues = await findNonEmptyQueues(network, ignored);
+    if (queues.length === 0 || checks === maxChecks) return queues;
+    await sleep(50);
   }
 }
 
-async function findNonEmptyQueues(network: SteppedNetwork): Promise<string[]> {
+async function findNonEmptyQueues(network: SteppedNetwork, ignored?: RegExp): Promise<string[]> {
   const found: string[] = [];
   for (const broker of brokers) {
     const { sqs } = network.clients(broker);
     for (const queue of await listQueues(sqs, broker)) {
-      if (/^sys-(control|bridge-.*-orders)$/.test(queue)) continue;
+      if (/^sys-(control|bridge-.*-orders)$/.test(queue) || ignored?.test(queue)) continue;
       const { Attributes = {} } = await sqs.send(
         new GetQueueAttributesCommand({
           QueueUrl: queueUrl(broker, queue),

@@ -1,3 +1,7 @@
+/** A timer up to this long is a pause between polls. A longer one is a deadline or heartbeat. */
+const maxPauseMs = 1_000;
+const neverMs = 2 ** 31 - 1;
+
 export interface ProcessHooks {
   /** Log lines and metric documents that the handlers wrote. */
   readonly telemetry: Record<string, unknown>[];
@@ -21,6 +25,7 @@ export function installProcessHooks(startMs: number): ProcessHooks {
     POWERTOOLS_METRICS_DISABLED: "false",
   };
   const captures = [process.stdout, process.stderr].map((stream) => capture(stream, telemetry));
+  const resumeDeadlines = suspendDeadlines();
   return {
     telemetry,
     advanceClock(ms) {
@@ -30,8 +35,29 @@ export function installProcessHooks(startMs: number): ProcessHooks {
       globalThis.Date = original.Date;
       Date.now = original.now;
       process.env = original.env;
+      resumeDeadlines();
       for (const endCapture of captures) endCapture();
     },
+  };
+}
+
+/**
+ * Stops the timers that measure real time. The handlers share one thread with the emulators, so on
+ * a busy machine a call would time out, and its message would be parked or sent twice.
+ */
+function suspendDeadlines(): () => void {
+  const original = { setTimeout, timeout: AbortSignal.timeout, now: performance.now };
+  const stoppedAt = performance.now();
+  globalThis.setTimeout = new Proxy(setTimeout, {
+    apply: (target, _this, [callback, delayMs, ...args]) =>
+      target(callback, delayMs > maxPauseMs ? neverMs : delayMs, ...args),
+  });
+  AbortSignal.timeout = () => new AbortController().signal;
+  performance.now = () => stoppedAt;
+  return () => {
+    globalThis.setTimeout = original.setTimeout;
+    AbortSignal.timeout = original.timeout;
+    performance.now = original.now;
   };
 }
 

@@ -19,16 +19,17 @@ export interface Reply {
 
 /**
  * Starts a loopback proxy for the embedded services. `intercept` sees every request. It may change
- * a JSON input, or return a reply that replaces the service's.
+ * a JSON input, delay the request, or return a reply that replaces the service's.
  */
 export async function startProxy(
   endpoints: Readonly<Record<string, string>>,
-  intercept: (call: Call) => Reply | undefined,
+  intercept: (call: Call) => Promise<Reply | undefined>,
 ): Promise<{ readonly url: string; stop(): void }> {
   async function serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const received = await text(incoming);
     const call = parseCall(incoming, received);
-    const reply = intercept(call);
+    const reply = await intercept(call);
+    if (response.destroyed) return;
     if (reply) {
       response.writeHead(reply.status, { "content-type": "application/x-amz-json-1.0" });
       response.end(JSON.stringify(reply.body));

@@ -76,7 +76,7 @@ async function consumeEverything(network: SteppedNetwork): Promise<Inbox> {
   return inbox;
 }
 
-function toComparable(inbox: Inbox): ReadResult["received"] {
+export function toComparable(inbox: Inbox): ReadResult["received"] {
   const received: ReadResult["received"] = {};
   for (const [consumer, messages] of Object.entries(inbox)) {
     if (!consumer.endsWith(".fifo")) messages.sort(compareByText);

@@ -9,6 +9,7 @@ import {
   GetSubscriptionAttributesCommand,
   ListSubscriptionsByTopicCommand,
   ListTopicsCommand,
+  SetSubscriptionAttributesCommand,
   SubscribeCommand,
 } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, type Message, SendMessageCommand } from "@aws-sdk/client-sqs";
@@ -164,14 +165,19 @@ async function restoreTopics(
       const settings = Object.entries(stored).filter(([name]) =>
         /^(Filter|Raw|Redrive)/.test(name),
       );
-      const input = {
-        TopicArn,
-        Endpoint,
-        Protocol: "sqs",
-        Attributes: Object.fromEntries(settings),
-      };
-      const created = await sns.send(new SubscribeCommand(input));
-      newIds.set(String(SubscriptionArn), String(created.SubscriptionArn));
+      // The stack has already created a bridge's subscription, so only its settings are restored.
+      let arn = declared[TopicArn]?.find((other) => other.Endpoint === Endpoint)?.SubscriptionArn;
+      if (arn) {
+        for (const [AttributeName, AttributeValue] of settings) {
+          const input = { SubscriptionArn: arn, AttributeName, AttributeValue };
+          await sns.send(new SetSubscriptionAttributesCommand(input));
+        }
+      } else {
+        const Attributes = Object.fromEntries(settings);
+        const input = { TopicArn, Endpoint, Protocol: "sqs", Attributes };
+        arn = (await sns.send(new SubscribeCommand(input))).SubscriptionArn;
+      }
+      newIds.set(String(SubscriptionArn), String(arn));
     }
   }
 }

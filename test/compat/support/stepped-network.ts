@@ -5,7 +5,7 @@ import { InvokeCommand } from "@aws-sdk/client-lambda";
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { PutParameterCommand } from "@aws-sdk/client-ssm";
 import type { SQSBatchResponse } from "aws-lambda";
-import type { Connection } from "../../../client/index.ts";
+import type { Connection, ConnectOptions } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import type { Runtime } from "../../../local/runtime.ts";
 import { importFrom } from "./checkout.ts";
@@ -34,16 +34,31 @@ export interface SteppedNetworkOptions {
   readonly startMs?: number;
 }
 
+interface ClientOptions extends Pick<ConnectOptions, "onProblem"> {
+  /** The checkout that provides the client. By default, that of its broker. */
+  readonly checkout?: string;
+}
+
 /** Which function each queue triggers. */
 const triggers: readonly (readonly [RegExp, string])[] = [
   [/^sys-control$/, "control"],
   [/^(sys-ingress|sys-feed|in-)/, "dispatch"],
-  [/^(q-legacy|sys-bridge-archive-orders)$/, "bridge-archive"],
+  [/^q-legacy$/, "bridge-archive"],
+  [/^s-bridge-([a-z]+)$/, "bridge-$1"],
+  [/^sys-bridge-([a-z]+)-orders$/, "bridge-$1"],
 ];
+
+/** The clock stands still during a client call, so the client's own timeout never ends it. */
+const maxWaitRounds = 150;
 
 const failureReplies = {
   rejected: { status: 403, body: { __type: "com.amazonaws.sqs#AccessDenied", message: "test" } },
   inDoubt: { status: 500, body: { __type: "com.amazonaws.sqs#InternalError", message: "test" } },
+};
+
+const throttledReply = {
+  status: 400,
+  body: { __type: "com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException" },
 };
 
 /**
@@ -55,12 +70,15 @@ export class SteppedNetwork {
   readonly calls: Call[] = [];
   /** Sends to a queue whose URL matches fail in the given way. */
   readonly failingQueues = new Map<RegExp, keyof typeof failureReplies>();
+  /** Additions to a counter row whose key matches are throttled. */
+  throttledCounters: RegExp | undefined;
   /** The SQS ids that restored messages had when they were stored, by their new ids. */
   readonly originalIds = new Map<string | undefined, string>();
   readonly #options: SteppedNetworkOptions;
   readonly #stacks = new Map<Broker, IdleStack>();
   readonly #pendingInvocations: Call[] = [];
   readonly #cleanups: (() => unknown)[] = [];
+  #clientTurn = Promise.withResolvers<void>();
   #hooks!: ProcessHooks;
   #runtime!: Runtime;
   #proxyUrl = "";
@@ -102,11 +120,20 @@ export class SteppedNetwork {
     );
   }
 
-  async connect(broker: Broker, checkout = this.#checkoutOf(broker)): Promise<Connection> {
+  async connect(
+    broker: Broker,
+    { checkout = this.#checkoutOf(broker), ...options }: ClientOptions = {},
+  ): Promise<Connection> {
     const { connect } = await importFrom(checkout, "client/index.ts");
     const env = this.environment(broker);
-    const connection = await connect({ network: "compat", broker, clientID: "app", env });
-    this.#cleanups.push(() => connection.close());
+    const connection = await connect({
+      network: "compat",
+      broker,
+      clientID: "app",
+      env,
+      ...options,
+    });
+    this.#cleanups.push(() => this.#close(connection));
     return connection;
   }
 
@@ -154,9 +181,22 @@ export class SteppedNetwork {
   /** Runs the handlers until a client call that waits for them has finished. */
   async runDuring<Result>(call: Promise<Result>): Promise<Result> {
     const finished = Promise.allSettled([call]);
-    do await this.runUntilIdle();
-    while (!(await Promise.race([finished, sleep(100)])));
-    return call;
+    for (let round = 0; round < maxWaitRounds; round += 1) {
+      await this.runUntilIdle();
+      if (await Promise.race([finished, sleep(100)])) return call;
+      this.answerClientPolls();
+    }
+    const warnings = this.telemetry.filter(({ level }) => level === "WARN").slice(-5);
+    throw new Error(`A client call did not finish. Last warnings: ${JSON.stringify(warnings)}`);
+  }
+
+  /**
+   * Lets each waiting client receive once. Clients that polled by the real clock would use up the
+   * thread on a busy machine, and could hold a message while the manual clock jumps.
+   */
+  answerClientPolls(): void {
+    this.#clientTurn.resolve();
+    this.#clientTurn = Promise.withResolvers();
   }
 
   /** Invokes handlers until no queue that triggers one has a visible message. */
@@ -174,10 +214,14 @@ export class SteppedNetwork {
     if (batches > 0) await this.runUntilIdle();
   }
 
-  /** Passes one batch to the queue's function. Returns false if there was nothing to pass. */
-  async runBatch(broker: Broker, queue: string): Promise<boolean> {
-    const functionName = triggers.find(([pattern]) => pattern.test(queue))?.[1];
-    if (!functionName) return false;
+  /**
+   * Passes one batch to the queue's function. Returns false if there was nothing to pass. With
+   * `deletes: false`, the batch stays in flight, as if Lambda had failed to delete it.
+   */
+  async runBatch(broker: Broker, queue: string, { deletes = true } = {}): Promise<boolean> {
+    const trigger = triggers.find(([pattern]) => pattern.test(queue));
+    if (!trigger) return false;
+    const functionName = queue.match(trigger[0])?.[0].replace(...trigger) ?? "";
     const { sqs } = this.clients(broker);
     const url = queueUrl(broker, queue);
     // Control applies the events of a batch concurrently, which would make runs differ.
@@ -191,7 +235,7 @@ export class SteppedNetwork {
     const response = (await this.invoke(broker, functionName, { Records })) as SQSBatchResponse;
     const failed = response.batchItemFailures.map(({ itemIdentifier }) => itemIdentifier);
     const handled = messages.filter(({ MessageId = "" }) => !failed.includes(MessageId));
-    await deleteMessages(sqs, url, handled);
+    if (deletes) await deleteMessages(sqs, url, handled);
     return true;
   }
 
@@ -228,6 +272,15 @@ export class SteppedNetwork {
     for (const broker of brokers) await this.#putSigningKey(broker);
   }
 
+  /** A connection closes only after its polls have returned. */
+  async #close(connection: Connection): Promise<void> {
+    const closing = connection.close();
+    const finished = Promise.allSettled([closing]);
+    do this.answerClientPolls();
+    while (!(await Promise.race([finished, sleep(50)])));
+    return closing;
+  }
+
   #checkoutOf(broker: Broker): string {
     return this.#options.brokerCheckouts?.[broker] ?? this.#options.checkout;
   }
@@ -242,11 +295,11 @@ export class SteppedNetwork {
     );
   }
 
-  #intercept(call: Call): Reply | undefined {
+  async #intercept(call: Call): Promise<Reply | undefined> {
     const { service, action, input } = call;
     if (action === "ReceiveMessage") {
-      // A handler runs alone, so waiting brings it nothing. A client would spin without a wait.
-      input.WaitTimeSeconds = call.accessKeyId === "handler" ? 0 : 1;
+      input.WaitTimeSeconds = 0;
+      if (call.accessKeyId !== "handler") await this.#clientTurn.promise;
       return undefined;
     }
     this.calls.push(call);
@@ -257,6 +310,8 @@ export class SteppedNetwork {
     if (service === "lambda") {
       return { status: 200, body: { EventSourceMappings: [{ UUID: "1", State: "Enabled" }] } };
     }
+    if (String(input.UpdateExpression).startsWith("ADD n"))
+      return this.throttledCounters?.test(JSON.stringify(input.Key)) ? throttledReply : undefined;
     if (!action.startsWith("SendMessage")) return undefined;
     const failure = [...this.failingQueues].find(([url]) => url.test(String(input.QueueUrl)));
     return failure && failureReplies[failure[1]];

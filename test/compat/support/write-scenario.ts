@@ -24,7 +24,7 @@ const common = {
   topics: ["prices", "rates", "prices.fifo", { name: "news", producers: "spanmq" as const }],
 };
 
-export const configuration: NetworkInput = {
+export const configuration = {
   network: "compat",
   brokers: {
     us: {
@@ -51,6 +51,21 @@ export const configuration: NetworkInput = {
       addMessageIDInHeader: true,
     },
   ],
+} satisfies NetworkInput;
+
+/**
+ * The releases delivered `prices` and `rates` directly to the subscribers in eu. Later versions do
+ * that, and write those formats, only for a topic that the broker does not declare.
+ */
+export const directDeliveryConfiguration: NetworkInput = {
+  ...configuration,
+  brokers: {
+    ...configuration.brokers,
+    eu: {
+      ...configuration.brokers.eu,
+      topics: common.topics.filter((topic) => topic !== "prices" && topic !== "rates"),
+    },
+  },
 };
 
 export const durableSubscriptions = [
@@ -94,8 +109,11 @@ export interface WriteResult {
 }
 
 /** Runs a network from deployment to deletion, and returns what it wrote. */
-export function runWriteScenario(checkout: string): Promise<WriteResult> {
-  return SteppedNetwork.run({ checkout, configuration }, async (network) => {
+export function runWriteScenario(
+  checkout: string,
+  input: NetworkInput = configuration,
+): Promise<WriteResult> {
+  return SteppedNetwork.run({ checkout, configuration: input }, async (network) => {
     const physicalIds = [
       await network.deploy("us", "Create"),
       await network.deploy("eu", "Create"),
@@ -250,7 +268,7 @@ async function deleteBroker(network: SteppedNetwork): Promise<void> {
   await network.runBatch("us", "sys-control");
 }
 
-async function sendPlain(
+export async function sendPlain(
   network: SteppedNetwork,
   broker: Broker,
   queue: string,

@@ -11,7 +11,7 @@ type Sample = readonly [format: string, value: unknown];
 
 /** Fields whose text is prose, random, or free to change. Only their type is recorded. */
 const freeText =
-  /(^|\.)(why|attempt|pass|sig|policy|tableId|timestamp|messageId|eventId|ref|dlqDeliveryFailureCause)$/;
+  /(^|\.)(why|attempt|pass|sig|burialSig|batch|policy|tableId|timestamp|messageId|eventId|ref|dlqDeliveryFailureCause)$/;
 
 /**
  * Lists what the handlers and clients wrote, by format. Each line is a field path with its type, or
@@ -101,11 +101,24 @@ function sampleMessage(url: string, message: Partial<SendMessageBatchRequestEntr
   const attributes = Object.keys(MessageAttributes).filter((name) =>
     /^(SpanMQ|destination$)/.test(name),
   );
+  if (attributes.includes("SpanMQ.pack")) {
+    const elements = JSON.parse(MessageBody).map(toPackElementSample);
+    const header = parseHeader(MessageAttributes.SpanMQ?.StringValue ?? "{}");
+    const count = MessageAttributes["SpanMQ.pack"];
+    return ["pack", { attributes, header, count, elements, MessageGroupId }];
+  }
   if (attributes.some((name) => /probe/i.test(name))) {
     return ["probe", { attributes, body: JSON.parse(MessageBody) }];
   }
   const header = parseHeader(MessageAttributes.SpanMQ?.StringValue ?? "{}");
   return ["message", { attributes, header, body: MessageBody, MessageGroupId }];
+}
+
+/** Parses the header inside an element of a pack, so that its signature is not compared. */
+function toPackElementSample(element: unknown): unknown {
+  return JSON.parse(JSON.stringify(element), (_key, value) =>
+    typeof value === "string" && value.startsWith('{"') ? JSON.parse(value) : value,
+  );
 }
 
 /** A header is JSON or base64 of JSON. Which attributes overflow into `native` may change. */
@@ -130,9 +143,14 @@ function describeValue(path: string, value: unknown): string[] {
     );
   }
   if (typeof value !== "string" || freeText.test(path)) return [`${path}: ${typeof value}`];
-  return [`${path} = ${/(digest|kid|MessageGroupId)$/.test(path) ? value : maskRandomIds(value)}`];
+  // A hash is the same in every run. The name of a temporary destination is not.
+  const isHash = /(digest|kid|MessageGroupId)$/.test(path) && !value.includes("://ID:");
+  return [`${path} = ${isHash ? value : maskRandomIds(value)}`];
 }
 
 function maskRandomIds(text: string): string {
-  return text.replace(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{13,}/g, "*");
+  return text
+    .replace(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{13,}/g, "*")
+    .replace(/(#shard#|\|counters\|)\d+/, "$1*")
+    .replace(/^batch\|.*/, "batch|*");
 }

@@ -1,0 +1,18 @@
+import { describe } from "vitest";
+import { formatCommits } from "./support/fixtures.ts";
+import { testLaterStoredState, testStoredState } from "./support/stored-state-suite.ts";
+
+describe("reading state in format 2", () => {
+  // In this snapshot, the expired message has not been dead-lettered yet.
+  testStoredState(formatCommits[2], { newIdsAt: "ActiveMQ.DLQ" });
+});
+
+describe("reading state in format 3", () => {
+  testStoredState(formatCommits[3]);
+});
+
+describe("reading the rows and queues that format 3 added", () => {
+  // Format 3 had no route claims, so each route of a mesh delivers a copy.
+  const bodies = { "mesh on c": ["two routes", "two routes"] };
+  testLaterStoredState(formatCommits[3], { bodies, newIdsAt: "mesh on c" });
+});
