@@ -4,6 +4,7 @@ import { createSqsClients } from "../../aws/shared/clients.ts";
 import { sendToQueue } from "../../aws/shared/send.ts";
 import { listSources } from "../../client/consumer/consumer.ts";
 import { toDurableKey } from "../../client/consumer/durable.ts";
+import { readBlockers, waitUntilReady } from "../../client/consumer/ready.ts";
 import { ConsumerRegistry } from "../../client/consumer/registry.ts";
 import { openContext } from "../../client/open-context.ts";
 import { isFifoDestination } from "../../client/producer/message.ts";
@@ -20,6 +21,7 @@ import type {
   SourceContext,
   TargetConnection,
 } from "../../core/jms-bridge/runner/provider.ts";
+import { describeFailure } from "../../core/jms-bridge/runner/session.ts";
 import { encodeBridged } from "../../core/message/encode/encode.ts";
 import { getSharedQueueGroup } from "../../core/message/group.ts";
 import type { Message, WireMessage } from "../../core/message/message.ts";
@@ -31,12 +33,16 @@ import { type SpanMqOptions, toAwsOptions } from "./options.ts";
 import { QueueReader, type ReaderOptions } from "./reader.ts";
 import { createSender, sendCallLimits } from "./sender.ts";
 
+/** The share of `connectTimeoutMs` after which a topic source stops waiting for its subscription. */
+const subscribeShare = 0.75;
+
 /** Registers as an ordinary consumer, but reads the consumer's SQS queues itself. */
 export async function connectSource(
   options: SpanMqOptions,
   context: SourceContext,
 ): Promise<SourceConnection> {
   const { selector, subscriptionName, clientId } = context;
+  const subscribeBy = Date.now() + subscribeShare * context.connectTimeoutMs;
   compileOrThrow(selector);
   const durable = subscriptionName ? toDurableKey(clientId, subscriptionName) : undefined;
   const client = await openContext(toBrokerOptions(options), createConnectionId(), (problem) => {
@@ -56,9 +62,27 @@ export async function connectSource(
     }
   }
 
+  /** A topic keeps nothing for a late subscriber. A slow broker must not fail the bridge, though. */
+  async function waitForSubscription(): Promise<void> {
+    const timeout = Math.max(0, subscribeBy - Date.now());
+    try {
+      await waitUntilReady(() => readBlockers(client, registry.announcementCount), {
+        timeout,
+        signal: abandoned.signal,
+      });
+    } catch (error) {
+      abandoned.signal.throwIfAborted();
+      context.reportWarning?.(
+        `messages of ${options.destination} can be missed until the subscription takes effect: ` +
+          describeFailure(error),
+      );
+    }
+  }
+
   try {
     const destination = toDestination(options.destination);
     const spec = await registry.addExternal(destination, selector ? { selector } : {}, durable);
+    if (destination.kind === "topic") await waitForSubscription();
     return new QueueReader({
       context,
       sqs: client.sqs,

@@ -4,7 +4,7 @@ import {
   PublishCommand,
 } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
-import { afterAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { receiveMessages } from "../../aws/sqs/messages.ts";
 import {
   type ContractSubject,
@@ -26,9 +26,22 @@ import { listNumbers, MemoryBroker } from "../support/memory-broker.ts";
 import { aContext, receiveExactly } from "./amqp/builders.ts";
 import { aBridge } from "./bridge-fixture.ts";
 
-const { clients, connectTo, env } = useNetwork(twoRegions({ queues: ["ordered.fifo"] }), []);
+/**
+ * One destination for each contract check. A message for an undeclared one is retried with a
+ * doubling delay until the broker has created it, which on a busy machine uses up a check's time.
+ */
+const unusedQueues = providerContract(createQueue).map((_check, index) => `contract${index}`);
+const unusedTopics = ["contract0", "contract1", "contract2", "contract3"];
+const { clients, connectTo, env, running } = useNetwork(
+  twoRegions({ queues: ["ordered.fifo", "far", ...unusedQueues], topics: [...unusedTopics] }),
+  [],
+);
 const bridges: StandaloneBridge[] = [];
 let nameCount = 0;
+
+beforeAll(async () => {
+  expect(await running().waitForRouting(longWait.timeout)).toEqual([]);
+});
 
 afterAll(() => Promise.all(bridges.map((bridge) => bridge.stop())));
 
@@ -76,21 +89,46 @@ async function startBridge(options: Partial<JmsBridgeOptions>) {
   return world;
 }
 
-describe.concurrent.for([
+// The checks share this thread with the emulators and brokers, so each one's time limit includes
+// the work of those that run beside it. The groups therefore run one after another.
+describe.for([
   ["an SQS queue", () => createQueue(), false],
   ["an SQS FIFO queue", () => createQueue(".fifo"), true],
   ["an SNS topic", () => createTopic(), false],
   ["an SNS FIFO topic", () => createTopic(".fifo"), true],
-  ["a SpanMQ queue", () => atBroker(`queue://${createName()}`), false],
+  ["a SpanMQ queue", () => atBroker(`queue://${unusedQueues.pop()}`), false],
 ] as const)("%s", ([, createSubject, ordered]) => {
   for (const { name, run } of providerContract(createSubject, { ordered, timeoutMs: 90_000 }))
-    test(name, run);
+    test.concurrent(name, run);
 });
 
 // A topic shares its reader and sender with a queue. Only the subscription differs.
-describe.concurrent("a SpanMQ topic", () => {
-  const checks = providerContract(() => atBroker(`topic://${createName()}`), { timeoutMs: 90_000 });
-  for (const { name, run } of checks) if (/redelivers|applies/.test(name)) test(name, run);
+describe("a SpanMQ topic", () => {
+  const checks = providerContract(() => atBroker(`topic://${unusedTopics.pop()}`), {
+    timeoutMs: 90_000,
+  });
+  for (const { name, run } of checks)
+    if (/redelivers|applies/.test(name)) test.concurrent(name, run);
+
+  test.concurrent("is subscribed by the time its source has connected", async () => {
+    const topic = unusedTopics.pop();
+    const { source } = atBroker(`topic://${topic}`);
+    const connection = await source.connect(aContext({ connectTimeoutMs: longWait.timeout }));
+    const TopicArn = `arn:aws:sns:us-east-1:000000000000:spanmq-test-us-t-${topic}`;
+    const { Subscriptions } = await clients("us").sns.send(
+      new ListSubscriptionsByTopicCommand({ TopicArn }),
+    );
+    await connection.close();
+    expect(Subscriptions).toHaveLength(1);
+  });
+
+  test.concurrent("connects with a warning if there is no time to wait for that", async () => {
+    const reportWarning = vi.fn();
+    const { source } = atBroker(`topic://${unusedTopics.pop()}`);
+    const connection = await source.connect(aContext({ connectTimeoutMs: 1, reportWarning }));
+    await connection.close();
+    expect(reportWarning).toHaveBeenCalledWith(expect.stringContaining("can be missed"));
+  });
 });
 
 describe.concurrent("bridges", () => {
