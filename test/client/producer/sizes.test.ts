@@ -4,8 +4,8 @@ import {
   ReceiveMessageCommand,
   SendMessageCommand,
 } from "@aws-sdk/client-sqs";
-import { describe, expect, test, vi } from "vitest";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import { beforeAll, describe, expect, test, vi } from "vitest";
+import type { Connection, ReceivedMessage } from "../../../client/index.ts";
 import { longWait } from "../../support/eventually.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
 
@@ -16,6 +16,34 @@ const maxTopicBytes = 240 * 1_024;
 /** Space for a plain producer's `destination` attribute. */
 const attributeBytes = 64;
 
+const consumed = [
+  "queue://large",
+  "topic://large",
+  "queue://plain",
+  "queue://straight",
+  "topic://brimful",
+];
+/** The length of the first message of each destination that eu consumes. */
+const receivedSizes = new Map<string, Promise<number>>();
+let us: Connection;
+
+// The brokers and emulators share this thread. If the tests started their own consumers, control
+// would have to start the links and serve all of them at once, within the client's timeout.
+beforeAll(async () => {
+  expect(await running().waitForRouting(longWait.timeout)).toEqual([]);
+  us = await connectTo("us");
+  const eu = await connectTo("eu");
+  for (const destination of consumed) {
+    const { promise: size, resolve } = Promise.withResolvers<number>();
+    receivedSizes.set(destination, size);
+    const handler = ({ text }: ReceivedMessage) => resolve(text.length);
+    await (destination.startsWith("topic")
+      ? eu.subscribe(destination, handler)
+      : eu.consume(destination, handler));
+  }
+  await eu.ready({ timeout: longWait.timeout });
+});
+
 /** Returns the message size that a rejected send's error reports. */
 async function readRejectedSize(sending: Promise<string>): Promise<number> {
   const { message } = await sending.then(
@@ -24,18 +52,6 @@ async function readRejectedSize(sending: Promise<string>): Promise<number> {
   );
   expect(message).toContain("send a reference to the data instead");
   return Number(/has (\d+) bytes/.exec(message)?.[1]);
-}
-
-/** Consumes in eu. `size` resolves with the length of the first message. */
-async function startConsumer(destination: string) {
-  const eu = await connectTo("eu");
-  const { promise: size, resolve } = Promise.withResolvers<number>();
-  const handler = ({ text }: ReceivedMessage) => resolve(text.length);
-  await (destination.startsWith("topic")
-    ? eu.subscribe(destination, handler)
-    : eu.consume(destination, handler));
-  await eu.ready();
-  return { size };
 }
 
 function queueUrl(broker: string, queue: string): string {
@@ -60,7 +76,6 @@ describe.concurrent("C20: a message near the limit", () => {
   ])(
     "of $destination arrives intact, and one more byte is rejected at the sender",
     async ({ destination, largest }) => {
-      const [us, { size }] = await Promise.all([connectTo("us"), startConsumer(destination)]);
       const send = (length: number) =>
         destination.startsWith("topic")
           ? us.publish(destination, "x".repeat(length))
@@ -68,7 +83,7 @@ describe.concurrent("C20: a message near the limit", () => {
       const header = (await readRejectedSize(send(largest))) - largest;
       expect(await readRejectedSize(send(largest - header + 1))).toBe(largest + 1);
       await send(largest - header);
-      expect(await size).toBe(largest - header);
+      expect(await receivedSizes.get(destination)).toBe(largest - header);
     },
   );
 
@@ -88,20 +103,18 @@ describe.concurrent("C20: a message near the limit", () => {
   });
 
   test("of the ingress arrives intact from a plain producer, and a larger one is rejected", async () => {
-    const { size } = await startConsumer("queue://plain");
     await expect(sendPlain("sys-ingress", maxQueueBytes, "queue://plain")).rejects.toThrow(
       "shorter than",
     );
     await sendPlain("sys-ingress", maxQueueBytes - attributeBytes, "queue://plain");
-    expect(await size).toBe(maxQueueBytes - attributeBytes);
+    expect(await receivedSizes.get("queue://plain")).toBe(maxQueueBytes - attributeBytes);
   });
 
   test("sent directly to a queue is forwarded only if its header fits", async () => {
-    const { size } = await startConsumer("queue://straight");
     await sendPlain("q-straight", 1_024 * 1_024 - attributeBytes, "queue://straight");
     await sendPlain("q-straight", maxQueueBytes, "queue://straight");
     await running().tickNow("us");
-    expect(await size).toBe(maxQueueBytes);
+    expect(await receivedSizes.get("queue://straight")).toBe(maxQueueBytes);
     const depth = new GetQueueAttributesCommand({
       QueueUrl: queueUrl("us", "q-straight"),
       AttributeNames: ["ApproximateNumberOfMessages"],
@@ -112,7 +125,6 @@ describe.concurrent("C20: a message near the limit", () => {
   });
 
   test("is dead-lettered if its header makes it too large for the remote topic", async () => {
-    await startConsumer("topic://brimful");
     const Message = "x".repeat(256 * 1_024); // The emulator enforces only the default SNS limit.
     await clients("us").sns.send(
       new PublishCommand({
@@ -123,12 +135,13 @@ describe.concurrent("C20: a message near the limit", () => {
     const deadLetters = new ReceiveMessageCommand({
       QueueUrl: queueUrl("eu", "sys-dead-letters"),
       MessageAttributeNames: ["All"],
-      WaitTimeSeconds: 20,
+      WaitTimeSeconds: 1,
     });
-    const { Messages: [deadLetter] = [] } = await clients("eu").sqs.send(deadLetters);
-    expect(deadLetter?.Body?.length).toBe(Message.length);
+    const receive = async () => (await clients("eu").sqs.send(deadLetters)).Messages?.[0];
+    const deadLetter = await vi.waitUntil(receive, longWait);
+    expect(deadLetter.Body?.length).toBe(Message.length);
     expect(
-      JSON.parse(deadLetter?.MessageAttributes?.["SpanMQ.deadLetter"]?.StringValue ?? "{}").reason,
+      JSON.parse(deadLetter.MessageAttributes?.["SpanMQ.deadLetter"]?.StringValue ?? "{}").reason,
     ).toBe("too-large");
   });
 });
