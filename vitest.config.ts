@@ -47,7 +47,7 @@ const projects: Readonly<Record<string, Project>> = {
       "permissions",
       "{fifo,jms-bridges,link-removal,mixed-versions,outage-recovery,redelivery,teardown}",
     ],
-    release: ["mixed-versions-0.1"],
+    release: ["hostile/{deliveries,eventual-consistency,fifo}", "mixed-versions-0.1"],
   },
   cli: { timeoutMs: 300_000, slow: ["admin", "bridge-manage", "doctor", "messaging"] },
   console: { timeoutMs: 180_000, slow: ["pages", "local-network"] },
