@@ -1,3 +1,4 @@
+import { findVisibilitySeconds } from "../../../config/redelivery.ts";
 import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { BrokerRecord, SubscriptionRecord } from "../../../model/records.ts";
@@ -135,10 +136,15 @@ async function applyAdvisories(
 
 async function createDestination(
   { resources, stateStore }: ControlPorts,
-  { key, destination, record }: DestinationSnapshot,
+  { key, destination, record, slice: config }: DestinationSnapshot,
   now: number,
 ): Promise<void> {
-  await resources.make({ make: "destination", destination });
+  const visibilitySeconds = findVisibilitySeconds(config, destination);
+  await resources.make({
+    make: "destination",
+    destination,
+    ...(visibilitySeconds !== undefined && { visibilitySeconds }),
+  });
   if (record) return;
   const created = { destination, owner: "auto", madeAt: now } as const;
   await destinationRows(stateStore).write(key, created, undefined);
