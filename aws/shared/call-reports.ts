@@ -32,7 +32,7 @@ const resourceFields = [
   "Name",
 ];
 /** The queues that a stack creates for the broker itself. Any other can be deleted at any time. */
-const systemQueueName = /^spanmq-[a-z0-9]+-[a-z0-9]+-(sys|in)-/;
+const systemQueueName = /^spanmq-\w+-\w+-(sys|in)-/;
 
 /** A batch call succeeds even if it rejects every entry, as it does over a KMS key. */
 export function reportOutput(call: Call, output: object): CallReport {

@@ -28,7 +28,7 @@ const progressIntervalMs = 30_000;
 const reportIntervalMs = 10_000;
 const maxReportsPerInvocation = 10;
 /** The longest that the writes take. Reporting must not make a finished batch time out. */
-const reserveMs = 5_000;
+const maxReserveMs = 5_000;
 
 /**
  * Turns the failures of one function instance into the faults that `status` shows.
@@ -82,6 +82,8 @@ export class FaultMonitor {
       throw error;
     });
     return async (event, context) => {
+      // A function with a short timeout never has the whole reserve.
+      const reserveMs = Math.min(maxReserveMs, context.getRemainingTimeInMillis() / 3);
       const ending = await handler(event, context).then(
         (result) => ({ result }),
         (error: unknown) => ({ error }),
@@ -164,7 +166,7 @@ export class FaultMonitor {
     await this.#log.report({ ...fault, retryInMs });
   }
 
-  /** The tick suspects each queue that holds messages. Sparse traffic, with cold starts, is left out. */
+  /** Clears the tick's stall fault. An instance's first batch skips this, to save a read. */
   async #clearStall(queue: string | undefined): Promise<void> {
     if (queue === undefined) return this.#log.clear(getStallId(this.#function.name));
     const now = Date.now();

@@ -7,6 +7,7 @@ import type { FaultMonitor } from "./monitor.ts";
 const waitingReasons: ReadonlySet<string | undefined> = new Set([
   "behind-group",
   "behind-its-group",
+  "behind-set-aside",
   "duplicate",
   "handover",
   "in-progress",

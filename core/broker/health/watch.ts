@@ -27,9 +27,9 @@ export interface WatchPorts {
 }
 
 /** With the time that any fault needs to count as lasting, that makes three ticks in a row. */
-const patienceMs = 60_000;
+const stallGraceMs = 60_000;
 /** With the margin of any fault, a stall ends when one tick finds the queue empty. */
-const nextTickMs = 40_000;
+const stallRetryMs = 40_000;
 /**
  * A standard queue allows about 120,000 messages in flight, and a FIFO queue looks for free groups
  * among its first 120,000. Beyond that, one destination holds up all others.
@@ -87,8 +87,8 @@ async function watchSource(ports: WatchPorts, source: WatchedSource, now: number
     what: describeStall(source, messages),
     resource: name,
     error: await explainStall(ports.stateStore, source, now),
-    since: now + patienceMs + source.waitMs,
-    retryInMs: nextTickMs,
+    since: now + stallGraceMs + source.waitMs,
+    retryInMs: stallRetryMs,
   };
   await reportFault(ports.stateStore, stall, now);
 }

@@ -1,0 +1,52 @@
+import { expect, test } from "vitest";
+import { reportError } from "../../aws/shared/call-reports.ts";
+import { FaultMonitor } from "../../functions/health/monitor.ts";
+import { explainBrokerRetries } from "../../functions/health/retries.ts";
+
+function createMonitor() {
+  const faults: string[] = [];
+  const log = {
+    report: async ({ what }: { what: string }) => void faults.push(what),
+    clear: async () => {},
+  };
+  return { faults, monitor: new FaultMonitor({ label: "dispatch", name: "f" }, log) };
+}
+
+test.for(["us", "us_east", "Us__1"])("a missing system queue of broker %s is a failure", (id) => {
+  const input = { QueueUrl: `https://sqs/0/spanmq-${id}-${id}-sys-dead-letters` };
+  const error = { name: "QueueDoesNotExist", message: "gone", $fault: "client" };
+  const report = reportError({ operation: "sqs:SendMessageBatch", input }, error);
+  expect(report.failure).toContain("gone");
+});
+
+test.for([
+  { timeoutMs: 3_000, remainingMs: 2_900, faults: ["fails in dispatch"] },
+  { timeoutMs: 3_000, remainingMs: 500, faults: [] },
+  { timeoutMs: 60_000, remainingMs: 4_000, faults: [] },
+])("reports $faults with $remainingMs of $timeoutMs ms left", async (row) => {
+  const { monitor, faults } = createMonitor();
+  let remainingMs = row.timeoutMs;
+  const handler = await monitor.watch(async () => async () => {
+    remainingMs = row.remainingMs;
+    throw new Error("broken");
+  });
+  const context = { getRemainingTimeInMillis: () => remainingMs };
+  await expect(handler({}, context as never)).rejects.toThrow("broken");
+  expect(faults).toEqual(row.faults);
+});
+
+test.for([
+  ["behind-set-aside", []],
+  ["target-refused", ["keeps retrying messages in dispatch"]],
+] as const)("a record that keeps returning as %s reports %j", async ([reason, expected]) => {
+  const { monitor, faults } = createMonitor();
+  const observer = explainBrokerRetries({ dispatched() {} } as never, monitor);
+  const handler = await monitor.watch(async () => async () => {
+    observer.dispatched([{ ref: "m", steps: [{ verdict: "given-back", reason }] }] as never);
+    return { batchItemFailures: [{ itemIdentifier: "m" }] };
+  });
+  const attributes = { ApproximateReceiveCount: "9", SentTimestamp: "0" };
+  const Records = [{ messageId: "m", eventSourceARN: "arn:aws:sqs:r:0:q", attributes }];
+  await handler({ Records }, { getRemainingTimeInMillis: () => 60_000 } as never);
+  expect(faults).toEqual(expected);
+});
