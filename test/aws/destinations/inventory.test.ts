@@ -46,7 +46,7 @@ describe("resource inventory", () => {
     const { things, sizes } = await listing(Object.fromEntries(names.map((name) => [name, ours])));
     expect(things).toEqual(names.map((name) => ({ service: "sqs", name })));
     // Three destination pages, one per other prefix.
-    expect(sizes).toEqual([1000, 1000, 1000, 1000, 1000]);
+    expect(sizes).toEqual(Array(6).fill(1000));
   });
 
   test.for([
