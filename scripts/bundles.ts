@@ -19,7 +19,7 @@ export const bundleLimitsKb: Readonly<Record<string, number>> = {
   amqp: 1000,
   dispatch: 700,
   control: 800,
-  deployment: 640,
+  deployment: 620,
   transfer: 700,
 };
 
