@@ -178,7 +178,7 @@ describe("the receiver of a pack", () => {
   ])("repeats no message when a later one fails for long, $audit the audit", async ({ policy }) => {
     let failures = 0;
     const { deliver } = await start(defineNetwork({ b: policy }), ({ wire }, at) =>
-      at === "b" && wire.body === "g-3" && ++failures < 10 ? rejected("throttled") : undefined,
+      at === "b" && wire.body === "g-3" && ++failures < 20 ? rejected("throttled") : undefined,
     );
     expect(await deliver(bodies("g", 15), 40 * minute)).toEqual([10, 5]);
   });
