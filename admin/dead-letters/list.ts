@@ -79,15 +79,16 @@ export function describeDeadLetter(
   record: ScannedRecord,
   subscribers: readonly Subscriber[],
 ): DeadLetter {
-  const { destination, arn } = findOrigin(broker, queue, record);
+  const { destination, arn, explanation: likelyCause } = findOrigin(broker, queue, record);
   const readAs = queue.kind === "destination" ? toDestination(queue.queue) : destination;
   const decoded = readAs && decodeMessage(broker, record, readAs);
   const message = decoded && toAdminMessage(toReceivedMessage(decoded, record.receiveCount));
   // If SQS moved the message, a reason attribute is left over from an earlier failure.
   const stated = record.sourceArn ? undefined : readReason(record.attributes);
-  const explanation = stated?.why ?? message?.properties[failureCauseProperty]?.toString();
+  const cause = stated?.why ?? message?.properties[failureCauseProperty]?.toString();
+  const explanation = likelyCause ?? cause;
   const wasMoved = record.sourceArn !== undefined || queue.kind === "consumer";
-  const reason = stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(explanation));
+  const reason = stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(cause));
   const redriveTo =
     destination && isFromSubscriber(record, destination, reason)
       ? findSubscriberArn(subscribers, record, destination)

@@ -4,6 +4,7 @@ import {
   type Destination,
   normalizeScheme,
   parseDestination,
+  toDestinationKey,
 } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { readReason } from "../../core/message/dead-letter.ts";
@@ -25,6 +26,8 @@ export interface Origin {
   readonly destination: Destination | undefined;
   /** The SQS queue to send it to. Undefined if only the operator can tell. */
   readonly arn: string | undefined;
+  /** The likely cause, for a dead letter that states none. */
+  readonly explanation?: string;
 }
 
 export function findOrigin(
@@ -41,8 +44,11 @@ export function findOrigin(
     );
     return { destination, arn: queue.sources.length === 1 ? queue.sources[0] : named };
   }
-  if (queue.kind === "system")
+  if (queue.kind === "system") {
+    const explanation = explainFunctionDelivery(broker, record);
+    if (explanation) return { destination, arn: undefined, explanation };
     return { destination, arn: findSystemSource(broker, record, destination) };
+  }
   return { destination, arn: destination && getIngressArn(broker, destination) };
 }
 
@@ -85,6 +91,25 @@ function findSourceDestination(
   return config.queues
     .map((name): Destination => ({ kind: "queue", name }))
     .find((destination) => addresses.own.destinationArn(destination) === arn);
+}
+
+/**
+ * SNS dead-letters the same envelope for a function as for the feed. The feed does not invoke
+ * functions, so returning the message there would lose it.
+ */
+function explainFunctionDelivery(broker: AdminBroker, record: ScannedRecord): string | undefined {
+  const publisher = readReason(record.attributes) ? undefined : findPublisher(broker, record);
+  if (publisher?.owner !== broker.config.broker) return undefined;
+  const topic = toDestinationKey(publisher.topic);
+  const functions = broker.config.consumers.flatMap(({ destination, functionPath }) =>
+    destination === topic && functionPath ? [functionPath] : [],
+  );
+  if (functions.length === 0) return undefined;
+  return (
+    `SNS could not deliver this message, probably to ${functions.join(" or ")}. Restore the ` +
+    `function and its invoke permission. A redrive with --to ${topic} then publishes the ` +
+    "message to all subscribers."
+  );
 }
 
 /** The reason names a destination, or the kind of queue that the message was read from. */

@@ -1,5 +1,7 @@
+import { Stack } from "aws-cdk-lib";
 import type { IFunction } from "aws-cdk-lib/aws-lambda";
 import { type CfnTopic, FifoThroughputScope, type ITopic, Topic } from "aws-cdk-lib/aws-sns";
+import type { IQueue } from "aws-cdk-lib/aws-sqs";
 import type { Construct } from "constructs";
 import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
@@ -13,6 +15,8 @@ export interface DeclaredTopicProps {
   readonly name: string;
   readonly network: string;
   readonly local: LocalAddresses;
+  /** The broker's dead-letter queue, which receives what SNS cannot deliver to a function. */
+  readonly deadLetters?: IQueue;
   /** Registers a consumer that does not use the SpanMQ client. */
   readonly declareConsumer: (consumer: DeclaredConsumer) => void;
 }
@@ -75,10 +79,13 @@ export class DeclaredTopic extends BrokerDestination {
    * @throws If the topic is FIFO, because SNS cannot deliver FIFO topics to Lambda.
    */
   addConsumer(consumer: IFunction): void {
-    const { name, declareConsumer } = this.#props;
+    const { name, deadLetters, declareConsumer } = this.#props;
     const topic = this.#importedTopic;
     const subscription = connectToTopic(this, this.#props, { name, topic }, consumer);
     if (!this.#existing) subscription.node.addDependency(this.topic);
+    // The broker's stack can depend on the stack of an existing topic, which may hold the function.
+    if (deadLetters && Stack.of(subscription) === Stack.of(this))
+      subscription.node.addDependency(deadLetters);
     const functionPath = consumer.node.path;
     declareConsumer({ destination: `topic://${name}`, count: 1, priority: 0, functionPath });
   }

@@ -2,13 +2,8 @@
 // function's stack, so the broker's stack does not depend on it.
 
 import { Annotations, Stack, Token } from "aws-cdk-lib";
-import {
-  CfnEventInvokeConfig,
-  CfnFunction,
-  type IFunction,
-  type IVersion,
-} from "aws-cdk-lib/aws-lambda";
-import type { ITopic } from "aws-cdk-lib/aws-sns";
+import type { IFunction } from "aws-cdk-lib/aws-lambda";
+import type { CfnSubscription, ITopic } from "aws-cdk-lib/aws-sns";
 import { LambdaSubscription } from "aws-cdk-lib/aws-sns-subscriptions";
 import type { Construct } from "constructs";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
@@ -17,9 +12,9 @@ import { mayWithhold } from "../../core/destination/virtual.ts";
 import { getDurablePermissions, getLambdaPermissions } from "../access/applications.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { Permission } from "../constructs/function.ts";
-import { visitConstructs } from "../constructs/visit.ts";
 import { areKnownToDiffer, checkGrant } from "../iam/grantee-check.ts";
 import { grantPermissions } from "../iam/grants.ts";
+import { warnOfDiscardedEvents } from "./discarded-events.ts";
 import { type BrokerName, setBrokerEnvironment } from "./function-environment.ts";
 
 /** Lambda allows larger batches only from a standard queue, and with a batching window. */
@@ -118,33 +113,23 @@ export function connectToTopic(
         `"topic://${name}" }])`,
     );
   const subscription = topic.addSubscription(new LambdaSubscription(consumer));
+  deadLetterFailedDeliveries(subscription, broker);
   const grant = grantPermissions(consumer, getLambdaPermissions(broker.local, []));
   checkGrant(scope, broker.local, consumer, grant);
   setBrokerEnvironment(consumer, broker);
-  // The application can add a failure destination until synthesis.
-  visitConstructs(consumer, (node) => {
-    if (node === consumer && discardsFailedEvents(consumer)) warnOfDiscardedEvents(name, consumer);
-  });
+  warnOfDiscardedEvents(subscription, name, consumer);
   return subscription;
 }
 
-/** False for an imported function, whose settings are unknown. */
-function discardsFailedEvents(consumer: IFunction): boolean {
-  // An alias has the dead-letter queue of its function, but its own failure destination.
-  const resource = ((consumer as Partial<IVersion>).lambda ?? consumer).node.defaultChild;
-  if (!resource || !CfnFunction.isCfnFunction(resource) || resource.deadLetterConfig) return false;
-  const config = consumer.node.tryFindChild("EventInvokeConfig")?.node.defaultChild;
-  if (!config || !CfnEventInvokeConfig.isCfnEventInvokeConfig(config)) return true;
-  return !Stack.of(config).resolve(config.destinationConfig)?.onFailure;
-}
-
-function warnOfDiscardedEvents(topic: string, consumer: IFunction): void {
-  Annotations.of(consumer).addWarningV2(
-    "spanmq:discarded-events",
-    `topic ${topic}: Lambda discards a message that ${consumer.node.path} keeps failing on, and ` +
-      "the broker cannot report that. Give the function a deadLetterQueue or an onFailure " +
-      "destination, or add it to a durable subscription instead",
-  );
+/**
+ * SNS does not retry a delivery to a function that was deleted or no longer admits it. The broker's
+ * dead-letter queue keeps those messages, and already admits the broker's topics for the feed.
+ */
+function deadLetterFailedDeliveries(subscription: Construct, { local }: BrokerName): void {
+  // SNS accepts only a queue in the subscription's own account.
+  if (areKnownToDiffer(Stack.of(subscription).account, local.location.account)) return;
+  const resource = subscription.node.defaultChild as CfnSubscription;
+  resource.redrivePolicy = { deadLetterTargetArn: local.queueArn(local.deadLettersQueue) };
 }
 
 /** Throws if an SNS subscription would receive messages that the topic must withhold. */

@@ -1,5 +1,6 @@
 import type { Message } from "@aws-sdk/client-sqs";
 import { expect, test } from "vitest";
+import { listDeadLetters } from "../../admin/dead-letters/list.ts";
 import { redrive } from "../../admin/dead-letters/redrive.ts";
 import { toAttributes } from "../../aws/shared/codec.ts";
 import { encodePack } from "../../core/message/pack.ts";
@@ -12,7 +13,10 @@ interface SqsInput {
 
 const input = {
   network: "n",
-  brokers: { a: { region }, b: { region } },
+  brokers: {
+    a: { region, consumers: [{ destination: "topic://prices", function: "Team/Ticker" }] },
+    b: { region },
+  },
   links: ["b -> a"],
   jmsBridges: [
     {
@@ -117,6 +121,28 @@ test("reads no further once it has met every selected SQS id, even one that fail
   });
 });
 
+test("keeps what SNS could not deliver to a function until the operator names a target", async () => {
+  const letter = inEnvelopeFrom("a", "prices");
+  expect(await runRedrive([letter])).toMatchObject({ redriven: 0, calls: ["release"] });
+  expect((await runRedrive([letter], undefined, "topic://prices")).calls).toEqual([
+    "send spanmq-n-a-sys-ingress",
+    "delete",
+  ]);
+  const waiting = [{ MessageId: "m0", ...letter }];
+  const broker = createFakeBroker(input, "a", (request: SqsInput) =>
+    "WaitTimeSeconds" in request ? { Messages: waiting.splice(0) } : {},
+  );
+  expect(
+    await listDeadLetters(toNetwork([broker]), { broker: "a", queue: "system" }),
+  ).toMatchObject([
+    {
+      originalDestination: "topic://prices",
+      explanation: expect.stringMatching(/Team\/Ticker.*--to topic:\/\/prices/),
+      message: { text: "body" },
+    },
+  ]);
+});
+
 async function runRedrive(
   messages: readonly Message[],
   timesOut?: "send" | "delete",
@@ -152,8 +178,8 @@ function withReason(destination: string): Message {
   return { MessageAttributes: { "SpanMQ.deadLetter": { DataType: "String", StringValue } } };
 }
 
-function inEnvelopeFrom(broker: string): Message {
-  const TopicArn = `arn:aws:sns:${region}:000000000000:spanmq-n-${broker}-t-news`;
+function inEnvelopeFrom(broker: string, topic = "news"): Message {
+  const TopicArn = `arn:aws:sns:${region}:000000000000:spanmq-n-${broker}-t-${topic}`;
   return {
     Body: JSON.stringify({ Type: "Notification", MessageId: "1", TopicArn, Message: "body" }),
   };

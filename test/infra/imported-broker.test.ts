@@ -110,6 +110,23 @@ describe("beside the broker's own stack", () => {
     expect(listWarnings(team)).toEqual([]);
   });
 
+  test("SNS can dead-letter what it cannot deliver to a topic's function", () => {
+    const resource = `arn:aws:sqs:us-east-1:${usAccount}:spanmq-shop-us-sys-dead-letters`;
+    const [subscription] = describeFunction(teamTemplate, "topicConsumer").sources;
+    expect(subscription?.RedrivePolicy).toEqual({ deadLetterTargetArn: resource });
+    const statements = resolveTemplate(owner)
+      .ofType("AWS::SQS::QueuePolicy")
+      .flatMap(({ properties }) => (properties.PolicyDocument as { Statement: [] }).Statement);
+    expect(statements).toContainEqual(
+      expect.objectContaining({
+        Effect: "Allow",
+        Action: "sqs:SendMessage",
+        Principal: { Service: "sns.amazonaws.com" },
+        Resource: resource,
+      }),
+    );
+  });
+
   test("queue metrics name queues that exist", () => {
     const names = resolveTemplate(owner)
       .ofType("AWS::SQS::Queue")
@@ -143,6 +160,7 @@ test("a function in another region subscribes in the topic's region", () => {
   us.topic("prices").addConsumer(aFunction(stack));
   Template.fromStack(stack).hasResourceProperties("AWS::SNS::Subscription", {
     Region: "us-east-1",
+    RedrivePolicy: { deadLetterTargetArn: Match.stringLikeRegexp(":us-east-1:") },
   });
 });
 
@@ -157,6 +175,10 @@ test("warns about what the configuration lacks, and about a foreign role", () =>
     expect.stringContaining("gives it no access"),
     expect.stringContaining('{ "destination": "topic://alerts", "function": "Team/Pager" }'),
   ]);
+  // SNS requires a dead-letter queue in the subscription's own account.
+  Template.fromStack(stack).hasResourceProperties("AWS::SNS::Subscription", {
+    RedrivePolicy: Match.absent(),
+  });
 });
 
 test("another function's entry does not count as a subscriber's own", () => {

@@ -1,7 +1,13 @@
-import { type App, Duration, Stack } from "aws-cdk-lib";
+import { type App, Annotations as CdkAnnotations, Duration, Stack } from "aws-cdk-lib";
 import { Annotations, Match, Template } from "aws-cdk-lib/assertions";
 import { Role, ServicePrincipal } from "aws-cdk-lib/aws-iam";
-import { Code, type IFunction, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambda";
+import {
+  Code,
+  EventInvokeConfig,
+  type IFunction,
+  Function as LambdaFunction,
+  Runtime,
+} from "aws-cdk-lib/aws-lambda";
 import { SqsDestination } from "aws-cdk-lib/aws-lambda-destinations";
 import { Queue } from "aws-cdk-lib/aws-sqs";
 import { describe, expect, test } from "vitest";
@@ -370,7 +376,7 @@ test("a destination whose name looks like a pattern grants only itself", () => {
   expect(topics.map((topic) => may(shop, "sns:Publish", topic))).toEqual([true, false]);
 });
 
-test("warns about each topic consumer whose failed events Lambda would discard", () => {
+test("warns about each topic consumer whose failed events Lambda would discard, unless acknowledged", () => {
   const { shopStack } = anAppWith((us, fn) => {
     const stack = Stack.of(fn);
     const onFailure = new SqsDestination(new Queue(stack, "Failed"));
@@ -382,25 +388,30 @@ test("warns about each topic consumer whose failed events Lambda would discard",
         ...props,
       });
     const later = create("Later");
+    const separate = create("Separate");
+    new EventInvokeConfig(stack, "Config", { function: separate, onFailure });
+    const accepted = create("Accepted");
     const consumers = [
       fn,
       later,
+      separate,
+      accepted,
       create("Retries", { retryAttempts: 1 }),
       create("Queue", { deadLetterQueueEnabled: true }),
       create("Aliased").addAlias("live", { onFailure }),
       create("Unqualified", { onFailure }).addAlias("live"),
       LambdaFunction.fromFunctionName(stack, "Imported", "imported"),
     ];
+    us.topic("prices").addConsumer(create("AcceptedByApp"));
+    CdkAnnotations.of(us.node.root).acknowledgeWarning("spanmq:discarded-events");
     for (const consumer of consumers) us.topic("prices").addConsumer(consumer as IFunction);
+    CdkAnnotations.of(accepted).acknowledgeWarning("spanmq:discarded-events");
     later.configureAsyncInvoke({ onFailure });
   });
   const warnings = Annotations.fromStack(shopStack).findWarning(
     "*",
     Match.stringLikeRegexp("spanmq:discarded-events"),
   );
-  expect(warnings.map(({ id }) => id).sort()).toEqual([
-    "/Shop/Fn",
-    "/Shop/Retries",
-    "/Shop/Unqualified/Aliaslive",
-  ]);
+  const named = warnings.map(({ entry }) => /Shop\/\S+/.exec(String(entry.data))?.[0]);
+  expect(named.sort()).toEqual(["Shop/Fn", "Shop/Retries", "Shop/Unqualified/Aliaslive"]);
 });
