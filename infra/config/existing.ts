@@ -66,7 +66,7 @@ function addDestination(network: Network, entry: ExistingDestination): Network {
     ...(encryptionKey && { encryptionKey }),
   };
   const list = kind === "queue" ? "queues" : "topics";
-  reportHiddenResource(entry, broker[list].includes(destination.name));
+  reportHiddenResource(entry);
   const brokers = network.brokers.with(network.brokers.indexOf(broker), {
     ...broker,
     [list]: [...new Set([...broker[list], destination.name])],
@@ -76,20 +76,16 @@ function addDestination(network: Network, entry: ExistingDestination): Network {
 }
 
 /**
- * Only the owner's app can tell that the file lacks the resource. If the file declares the name, an
- * imported broker even accepts consumers for it, and connects them to the wrong resource.
+ * Only the owner's app can tell that the file lacks the resource. This is not a warning, because the
+ * entry is correct unless another app or tool reads the file.
  */
-function reportHiddenResource(
-  { broker, name, resource }: ExistingDestination,
-  isDeclared: boolean,
-): void {
-  const id = "spanmq:existing-in-code";
-  const message =
+function reportHiddenResource({ broker, name, resource }: ExistingDestination): void {
+  Annotations.of(resource).addInfoV2(
+    "spanmq:existing-in-code",
     `The network file does not say that ${name} of broker ${broker} is this resource, so ` +
-    "Broker.fromNetwork, `spanmq policy` and `spanmq export` use another ARN. If anyone uses " +
-    `them, replace withExisting with { "name": "${name}", "arn": … } in the file`;
-  if (isDeclared) Annotations.of(resource).addWarningV2(id, message);
-  else Annotations.of(resource).addInfoV2(id, message);
+      "Broker.fromNetwork, `spanmq policy` and `spanmq export` use another ARN. If anyone uses " +
+      `them, replace withExisting with { "name": "${name}", "arn": … } in the file`,
+  );
 }
 
 interface ResourceDescription {

@@ -151,7 +151,7 @@ describe("withExisting", () => {
     expect([shop.dependencies, us.dependencies]).toEqual([[], [shop]]);
   });
 
-  test("tells the owner what other apps cannot see in the network file", () => {
+  test("tells the owner what other apps cannot see, without failing a strict synthesis", () => {
     const shop = new Stack(createApp(), "Shop", { env: { account, region: "us-east-1" } });
     withExisting(parseValidNetwork(aNetwork({ queues: ["declared"] })), [
       { broker: "us", name: "declared", resource: new Queue(shop, "Declared") },
@@ -159,8 +159,11 @@ describe("withExisting", () => {
     ]);
     const annotations = Annotations.fromStack(shop);
     const advice = Match.stringLikeRegexp("Broker.fromNetwork");
-    expect(annotations.findWarning("*", advice).map(({ id }) => id)).toEqual(["/Shop/Declared"]);
-    expect(annotations.findInfo("*", advice).map(({ id }) => id)).toEqual(["/Shop/Undeclared"]);
+    expect(annotations.findWarning("*", advice)).toEqual([]);
+    expect(annotations.findInfo("*", advice).map(({ id }) => id)).toEqual([
+      "/Shop/Declared",
+      "/Shop/Undeclared",
+    ]);
   });
 
   test("rejects an entry that is not in a list", () => {
