@@ -1,6 +1,10 @@
 import type { Command } from "commander";
 import type { Admin } from "../../admin/index.ts";
-import type { DurableKey } from "../../core/destination/durable-queue.ts";
+import {
+  type DurableKey,
+  formatSubscriptionName,
+  getDurableId,
+} from "../../core/destination/durable-queue.ts";
 import { parseDurationMs } from "../arguments.ts";
 import { openAdmin } from "../connection.ts";
 import { CliError, exitCodes } from "../errors.ts";
@@ -19,8 +23,8 @@ const help = `
 Before a move, subscribe at the new broker. If a move is interrupted, run it again.
 
 Examples:
-  spanmq durable move --from us --to eu billing audit
-  spanmq durable delete billing audit`;
+  spanmq durable move --from us --to eu billing:audit
+  spanmq durable delete billing:audit`;
 
 export function addDurableCommand(program: Command): void {
   const group = program
@@ -30,8 +34,8 @@ export function addDurableCommand(program: Command): void {
   group
     .command("move")
     .description("move a durable subscription's messages to another broker, and delete it")
-    .argument("<clientID>", "the subscription's client id")
-    .argument("<name>", "the subscription's name")
+    .argument("<subscription>", "CLIENT_ID:NAME, or the client id if the name follows")
+    .argument("[name]", "the subscription's name")
     .requiredOption("--from <broker>", "the broker that the subscriber has left")
     .requiredOption("--to <broker>", "the broker at which it subscribes now")
     .option(
@@ -44,28 +48,29 @@ export function addDurableCommand(program: Command): void {
   group
     .command("delete")
     .description("delete an offline durable subscription and its messages")
-    .argument("<clientID>", "the subscription's client id")
-    .argument("<name>", "the subscription's name")
+    .argument("<subscription>", "CLIENT_ID:NAME, or the client id if the name follows")
+    .argument("[name]", "the subscription's name")
     .option(...yesOption)
     .action(runDelete);
   for (const command of group.commands) addAdminOptions(command, help);
 }
 
 async function runMove(
-  clientID: string,
-  subscriptionName: string,
+  subscription: string,
+  name: string | undefined,
   flags: MoveFlags,
 ): Promise<void> {
   const { from, to, settle } = flags;
+  const keys = listPossibleKeys(subscription, name);
   const admin = await openAdmin(flags);
-  const label = escapeLine(`${clientID}:${subscriptionName}`);
+  const key = await selectKey(admin, keys, from);
+  const label = escapeLine(formatSubscriptionName(key));
   await confirm(`This moves the messages of ${label} to ${to}, and deletes it at ${from}.`, flags);
   printStatus("Moving the messages, and waiting for late ones...");
   const result = await admin.moveDurable({
     from,
     to,
-    clientID,
-    subscriptionName,
+    ...key,
     settleMs: settle,
     signal: abortOnShutdown().signal,
   });
@@ -77,15 +82,16 @@ async function runMove(
 }
 
 async function runDelete(
-  clientID: string,
-  subscriptionName: string,
+  subscription: string,
+  name: string | undefined,
   flags: AdminFlags & ConfirmFlags,
 ): Promise<void> {
+  const keys = listPossibleKeys(subscription, name);
   const admin = await openAdmin(flags);
-  const key = { clientID, subscriptionName };
+  const key = await selectKey(admin, keys, flags.broker);
   const broker = flags.broker ?? (await findBroker(admin, key));
   const { destination, messages } = await admin.deleteDurable({ ...key, broker, dryRun: true });
-  const label = escapeLine(`${clientID}:${subscriptionName} on ${destination} at ${broker}`);
+  const label = escapeLine(`${formatSubscriptionName(key)} on ${destination} at ${broker}`);
   await confirm(
     `This permanently deletes ${label}, with about ${pluralize(messages, "message")} ` +
       "and any that are still on their way to it.",
@@ -96,6 +102,39 @@ async function runDelete(
     flags.json
       ? toJson(result)
       : `Deleted ${label}, with about ${pluralize(result.messages, "message")}.`,
+  );
+}
+
+/** A client id or a name can contain colons too, so any colon may be the separator. */
+function listPossibleKeys(subscription: string, name: string | undefined): DurableKey[] {
+  if (name !== undefined) return [{ clientID: subscription, subscriptionName: name }];
+  const keys = [...subscription.matchAll(/(?<=.):(?=.)/gs)].map(({ index }) => ({
+    clientID: subscription.slice(0, index),
+    subscriptionName: subscription.slice(index + 1),
+  }));
+  if (keys.length > 0) return keys;
+  throw new CliError(
+    'Name the subscription with its client id, as in billing:audit. See "spanmq durables".',
+    exitCodes.usage,
+  );
+}
+
+/** Returns the only key, or else the one that names an existing subscription. */
+async function selectKey(
+  admin: Admin,
+  keys: readonly DurableKey[],
+  broker: string | undefined,
+): Promise<DurableKey> {
+  if (keys.length === 1 && keys[0]) return keys[0];
+  const listing = await admin.listDurables({ broker });
+  requireReachable(listing);
+  const existing = new Set(listing.items.map(getDurableId));
+  const [key, another] = keys.filter((each) => existing.has(getDurableId(each)));
+  if (!key) throw new CliError('No durable subscription has that name. See "spanmq durables".');
+  if (!another) return key;
+  throw new CliError(
+    "Several subscriptions have that name. Pass the client id and the name as two arguments.",
+    exitCodes.usage,
   );
 }
 

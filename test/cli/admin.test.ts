@@ -162,7 +162,7 @@ describe.concurrent("an operator", () => {
 
   test("tails a topic, and browses and deletes its durable subscription", async ({ expect }) => {
     const us = await open("us");
-    const subscriber = await us.subscribeDurable("news", "all", () => {});
+    const subscriber = await us.subscribeDurable("news", "a:b", () => {});
     await us.ready({ timeout: longWait.timeout });
     await subscriber.close();
     const topic = { broker: "us", destination: "topic://news" };
@@ -178,12 +178,12 @@ describe.concurrent("an operator", () => {
       .toMatchObject({
         items: [{ state: "offline", depth: { waiting: 1 } }],
       });
-    expect(await admin.browse({ ...topic, subscription: "app:all" })).toMatchObject([
+    expect(await admin.browse({ ...topic, subscription: "app:a:b" })).toMatchObject([
       { text: "hello" },
     ]);
-    const elsewhere = "durable delete app all --yes --network net --broker eu --region eu-west-1";
+    const elsewhere = "durable delete app a:b --yes --network net --broker eu --region eu-west-1";
     expect((await run(elsewhere)).stderr).toContain("broker eu has no durable subscription");
-    expect((await run("durable delete app all --yes")).stdout).toContain(
+    expect((await run("durable delete app:a:b --yes")).stdout).toContain(
       "at us, with about 1 message.",
     );
     expect((await admin.listDurables()).items).toEqual([]);
