@@ -1,5 +1,6 @@
 import type { AdminMessage, DeadLetter } from "../admin/index.ts";
 import type { ReceivedMessage } from "../client/index.ts";
+import { noticeRequestProperty } from "../core/message/dead-letter-notice.ts";
 import { decodeText } from "./message-body.ts";
 import { escapeLine, escapeText, toJson } from "./output.ts";
 
@@ -75,9 +76,18 @@ function formatContent(message: PrintableMessage): string[] {
   return [
     ...formatFacts({ from: message.brokerPath.join(" -> ") }),
     ...formatFacts(Object.fromEntries(headers.map((name) => [name, message[name]]))),
-    ...Object.entries(message.properties).map(([name, value]) => `${name} = ${toJson(value)}`),
+    ...Object.entries(getUserProperties(message)).map(
+      ([name, value]) => `${name} = ${toJson(value)}`,
+    ),
     ...formatBody(message.text ?? `(base64) ${message.base64}`),
   ];
+}
+
+/** `spanmq request` sets the notice property on every request, and only brokers read it. */
+function getUserProperties({
+  properties: { [noticeRequestProperty]: _notice, ...properties },
+}: Pick<ReceivedMessage, "properties">): ReceivedMessage["properties"] {
+  return properties;
 }
 
 function formatFacts(facts: Readonly<Record<string, string | number | undefined>>): string[] {
@@ -101,5 +111,5 @@ function formatTime(epochMs: number): string | undefined {
 function toPrintable({ text: _text, bytes, ...fields }: ReceivedMessage): PrintableMessage {
   const text = decodeText(bytes);
   const body = text === undefined ? { base64: Buffer.from(bytes).toString("base64") } : { text };
-  return { ...fields, ...body };
+  return { ...fields, properties: getUserProperties(fields), ...body };
 }

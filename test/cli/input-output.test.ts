@@ -106,6 +106,13 @@ describe("printed messages", () => {
     fc.assert(property, { seed: 1 });
   });
 
+  test("leave out the property with which a requester asks for a dead-letter notice", () => {
+    const plain = createMessage("x");
+    const properties = { ...plain.properties, "SpanMQ.failOnDeadLetter": null };
+    for (const format of [formatMessageText, formatMessageJson])
+      expect(format({ ...plain, properties })).toBe(format(plain));
+  });
+
   test("show the origin, headers, properties and body", () => {
     expect(formatMessageText(createMessage("x"))).toBe(
       'x  queue://x\n  receives: 1\n  from: us\n  correlationId: x\n  x = "x"\n  | x\n\n',
