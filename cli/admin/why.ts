@@ -68,9 +68,7 @@ async function runWhy(destination: string, flags: WhyFlags): Promise<void> {
   if (flags.json) {
     print(toJson(from === undefined ? { items, unreachable } : items[0]));
   } else {
-    const blocks = await Promise.all(
-      items.map((each) => formatExplanation(each, connection, brokers)),
-    );
+    const blocks = await formatExplanations(items, connection, brokers);
     for (const { broker, region, error } of unreachable)
       blocks.push(escapeLine(`Broker ${broker} (${region}) is unreachable: ${error}`));
     if (blocks.length > 0) print(blocks.join("\n\n"));
@@ -110,26 +108,34 @@ async function explain(
   return { items: [explanation], unreachable: explanation.unreachable, brokers };
 }
 
-async function formatExplanation(
-  { summary, basis, routes, from }: FlowExplanation,
+/** The routes of several brokers often share a cause, so its later mentions refer to the first. */
+async function formatExplanations(
+  explanations: readonly FlowExplanation[],
   flags: WhyFlags,
   brokers: Admin["brokers"],
-): Promise<string> {
+): Promise<string[]> {
   const { getVerdict } = await import("../../admin/why/why.ts");
-  function formatCause({ code, blocking, message, fix, command, linkName }: FlowCause): string[] {
+  const firstRoutes = new Map<string, string>();
+  function formatCause(cause: FlowCause, route: string): string[] {
+    const { code, blocking, message, fix, command, linkName } = cause;
+    const label = `  ${blocking ? "Cause" : "Note"} (${code}):`;
     const next = command && formatCommand(withLinkName(command, linkName), flags, brokers);
-    return [
-      `  ${blocking ? "Cause" : "Note"} (${code}): ${message}`,
-      `    Fix: ${fix}`,
-      ...(next ? [`    Run: ${next}`] : []),
-    ];
+    const lines = [`${label} ${message}`, `    Fix: ${fix}`, ...(next ? [`    Run: ${next}`] : [])];
+    const text = lines.join("\n");
+    const firstRoute = firstRoutes.get(text);
+    if (firstRoute) return [`${label} The same as for ${firstRoute} above.`];
+    if (explanations.length > 1) firstRoutes.set(text, route);
+    return lines;
   }
-  const lines = [summary];
-  if (basis === "file")
-    lines.push("This assumes healthy links, and a SpanMQ client that consumes at each target.");
-  for (const route of routes) {
-    const title = route.path.join(" -> ") || `${from} to ${route.to}`;
-    lines.push("", `${title}: ${getVerdict(route)}`, ...route.causes.flatMap(formatCause));
-  }
-  return lines.map(escapeLine).join("\n");
+  return explanations.map(({ summary, basis, routes, from }, index) => {
+    const lines = [summary];
+    if (basis === "file" && index === 0)
+      lines.push("This assumes healthy links, and a SpanMQ client that consumes at each target.");
+    for (const route of routes) {
+      const title = route.path.join(" -> ") || `${from} to ${route.to}`;
+      lines.push("", `${title}: ${getVerdict(route)}`);
+      lines.push(...route.causes.flatMap((cause) => formatCause(cause, title)));
+    }
+    return lines.map(escapeLine).join("\n");
+  });
 }

@@ -29,6 +29,7 @@ describe("usage", () => {
     ["send a b -c network.jsonc --network other", 2, "not other"],
     // What a shell passes for: link stop us -> eu
     ["link stop us -", 2, "Quote the link's name"],
+    ["durable delete billing", 2, "billing:audit"],
     ["local missing.jsonc", 1, "spanmq init"],
     ["local --port 0 --write-env network.jsonc", 1, "Choose another file"],
     ["init network.jsonc", 1, "is a file"],
@@ -39,6 +40,24 @@ describe("usage", () => {
     expect(result).toEqual({ code, stdout: "", stderr: expect.stringContaining(advice) });
     expect(result.stderr).not.toMatch(/^\s+at /m);
   });
+});
+
+test("why explains a cause once if it blocks the routes of several brokers", async () => {
+  const cwd = createDirectory({
+    "network.jsonc": {
+      ...network,
+      brokers: { ...network.brokers, ap: { region: "ap-south-1" } },
+      links: [
+        { link: "us -> eu", networkTTL: 2 },
+        { link: "eu -> ap", networkTTL: 2, excludedDestinations: ["queue://orders"] },
+      ],
+    },
+  });
+  const { stdout } = await runCli(["why", "orders", "--to", "ap", "--offline"], { cwd });
+  expect(stdout.match(/Fix: .*excludedDestinations/g)).toHaveLength(1);
+  expect(stdout).toContain(
+    "\neu -> ap: blocked\n  Cause (excluded): The same as for us -> eu -> ap above.\n",
+  );
 });
 
 describe("init", () => {
