@@ -35,7 +35,7 @@ export function addPolicyCommand(program: Command): void {
     .option("--send <destinations...>", "send with the client to these names or patterns")
     .option("--consume <destinations...>", "consume, subscribe and reply with the client")
     .option("--request <destinations...>", "send requests and receive the replies")
-    .option("--lambda <destinations...>", "consume as a Lambda function, with the middleware")
+    .option("--lambda <destinations...>", "consume declared destinations as a Lambda function")
     .option("--durable <names...>", "read declared durable subscriptions, each CLIENT_ID:NAME")
     .option("--read-only", "read status and listings, but no messages")
     .option("--operate", "use the whole admin API and CLI")

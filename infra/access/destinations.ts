@@ -1,5 +1,6 @@
 // Turns the destination names and patterns of a grant into the ARNs that they stand for.
 
+import { closest } from "fastest-levenshtein";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkDestinationName } from "../../core/config/warnings/names.ts";
 import { describeConfigWarning } from "../../core/config/warnings/warning.ts";
@@ -10,6 +11,7 @@ import {
   normalizeScheme,
   parseDestination,
   toDestination,
+  toDestinationKey,
 } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import type { ExistingResource } from "../../core/destination/existing.ts";
@@ -42,6 +44,29 @@ export function parseGrantDestinations(names: readonly string[]): Destination[] 
     if (mistake) throw new Error(describeConfigWarning(mistake));
     return splitComposite(destination);
   });
+}
+
+/** Parses a function's sources. Throws for an undeclared name, as an imported broker does. */
+export function parseLambdaSources(
+  { broker, queues, topics }: BrokerConfig,
+  names: readonly string[],
+): Destination[] {
+  const declared = [
+    ...queues.map((name) => toDestinationKey({ kind: "queue", name })),
+    ...topics.map((name) => toDestinationKey({ kind: "topic", name })),
+  ];
+  const sources = parseGrantDestinations(names);
+  for (const source of sources) {
+    const key = toDestinationKey(source);
+    if (isPattern(source) || declared.includes(key)) continue;
+    const suggestion =
+      declared.length > 0 ? `did you mean ${closest(key, declared)}? If not, ` : "";
+    throw new Error(
+      `broker ${broker} declares no ${key}: ${suggestion}add it to the broker's ` +
+        `"${source.kind}s" in the network file`,
+    );
+  }
+  return sources;
 }
 
 /** A URL or a misspelt scheme would otherwise grant access to a queue with that literal name. */

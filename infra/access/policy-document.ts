@@ -7,7 +7,11 @@ import {
   getRequestPermissions,
   getSendPermissions,
 } from "./applications.ts";
-import { getDeclaredSubscription, parseGrantDestinations } from "./destinations.ts";
+import {
+  getDeclaredSubscription,
+  parseGrantDestinations,
+  parseLambdaSources,
+} from "./destinations.ts";
 import { getOperatorPermissions, getReadOnlyPermissions } from "./operators.ts";
 
 /** The grants of one role. The lists hold destination names or patterns. */
@@ -50,13 +54,13 @@ export function buildPolicyDocument(
 }
 
 function listPermissions(topology: Topology, selection: GrantSelection): Permission[] {
-  const { local } = topology;
+  const { config, local } = topology;
   const { send, consume, request, lambda, durable = [], readOnly, operate } = selection;
   return [
     send ? getSendPermissions(local, parseGrantDestinations(send)) : [],
     consume ? getConsumePermissions(local, parseGrantDestinations(consume)) : [],
     request ? getRequestPermissions(local, parseGrantDestinations(request)) : [],
-    lambda ? getLambdaPermissions(local, parseGrantDestinations(lambda)) : [],
+    lambda ? getLambdaPermissions(local, parseLambdaSources(config, lambda)) : [],
     durable.flatMap((name) => getDurablePermissions(local, getSubscriptionArn(topology, name))),
     readOnly ? getReadOnlyPermissions(topology) : [],
     operate ? getOperatorPermissions(topology) : [],

@@ -79,6 +79,8 @@ test.for([
   ["-c network.jsonc", "Name at least one grant"],
   ["--account 123 --operate", "12 digits"],
   ["--send topic:prices", "queue:// or topic://"],
+  ["--lambda orders.> topic://prices orders.nwe", "did you mean queue://orders.new?"],
+  ["--lambda prices", "did you mean topic://prices?"],
 ] as const)("%s is refused with advice", async ([flags, advice]) => {
   expect(await runPolicy(flags)).toEqual({
     code: 2,
