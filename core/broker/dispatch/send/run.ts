@@ -43,7 +43,11 @@ export async function planRun(
   );
 }
 
-/** Returns the leading messages of one group, with one per record, if there are at least two. */
+/**
+ * Returns the messages at the start of the batch that could form a run, without checking their
+ * targets. The list ends before a message of another FIFO group, and before a record that was
+ * decoded into no message or several. It is empty if fewer than two messages qualify.
+ */
 export function listRunCandidates(
   records: readonly TransportRecord[],
   messages: readonly RoutableMessage[],
