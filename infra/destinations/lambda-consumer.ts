@@ -114,11 +114,23 @@ export function connectToTopic(
     );
   const subscription = topic.addSubscription(new LambdaSubscription(consumer));
   deadLetterFailedDeliveries(subscription, broker);
-  const grant = grantPermissions(consumer, getLambdaPermissions(broker.local, []));
-  checkGrant(scope, broker.local, consumer, grant);
+  grantMiddleware(scope, broker, consumer);
   setBrokerEnvironment(consumer, broker);
   warnOfDiscardedEvents(subscription, name, consumer);
   return subscription;
+}
+
+/** A topic's function needs permissions only if it uses the middleware, so it may lack a role. */
+function grantMiddleware(scope: Construct, { local }: BrokerName, consumer: IFunction): void {
+  if (consumer.role) {
+    checkGrant(scope, local, consumer, grantPermissions(consumer, getLambdaPermissions(local, [])));
+    return;
+  }
+  Annotations.of(consumer).addInfoV2(
+    "spanmq:unknown-role",
+    `${consumer.node.path} is imported without its role, so it gets no permissions. If it uses ` +
+      "spanmqMiddleware(), give the role those that `spanmq policy --lambda` prints",
+  );
 }
 
 /**

@@ -408,10 +408,10 @@ test("warns about each topic consumer whose failed events Lambda would discard, 
     CdkAnnotations.of(accepted).acknowledgeWarning("spanmq:discarded-events");
     later.configureAsyncInvoke({ onFailure });
   });
-  const warnings = Annotations.fromStack(shopStack).findWarning(
-    "*",
-    Match.stringLikeRegexp("spanmq:discarded-events"),
-  );
+  const annotations = Annotations.fromStack(shopStack);
+  const warnings = annotations.findWarning("*", Match.stringLikeRegexp("spanmq:discarded-events"));
   const named = warnings.map(({ entry }) => /Shop\/\S+/.exec(String(entry.data))?.[0]);
   expect(named.sort()).toEqual(["Shop/Fn", "Shop/Retries", "Shop/Unqualified/Aliaslive"]);
+  expect(annotations.findWarning("/Shop/Imported", Match.anyValue())).toEqual([]);
+  expect(annotations.findInfo("/Shop/Imported", Match.stringLikeRegexp("role"))).toHaveLength(1);
 });
