@@ -1,6 +1,5 @@
 import { viewRows } from "../../core/broker/state/rows.ts";
-import { listDirectQueues } from "../../core/config/direct.ts";
-import { toDestinationKey } from "../../core/destination/destination.ts";
+import { listDirectQueueKeys } from "../../core/config/direct.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import type { DirectQueue } from "../types/status.ts";
 
@@ -9,7 +8,7 @@ export async function readDirectQueues({
   config,
   stateStore,
 }: AdminBroker): Promise<DirectQueue[]> {
-  const keys = listDirectQueues(config).map(toDestinationKey);
+  const keys = listDirectQueueKeys(config);
   if (keys.length === 0) return [];
   const views = await viewRows(stateStore).list();
   const routes = new Map(views.map(({ id, value }) => [id, value.direct]));

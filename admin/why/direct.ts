@@ -21,7 +21,7 @@ export function explainDirectSends({ from, brokers, message }: FlowQuestion): Fl
       "direct",
       from,
       `The queue has no direct route from ${from} now, so clients use the ingress queue.`,
-      `A direct route needs all consumers at one broker: ${from}, or one that a running link ` +
+      `A direct route needs all consumers at one broker: ${from}, or one that a healthy link ` +
         'leads to, in the same account and with "direct" set. No consumer may have a selector, ' +
         "a prefetchSize or a wildcard, or be exclusive.",
     ),

@@ -1,4 +1,8 @@
-import { type Destination, toDestinationKey } from "../destination/destination.ts";
+import {
+  type Destination,
+  type DestinationKey,
+  toDestinationKey,
+} from "../destination/destination.ts";
 import { isExisting } from "../destination/existing.ts";
 import { isFifo } from "../destination/fifo.ts";
 import { findRules } from "../destination/virtual.ts";
@@ -34,6 +38,10 @@ export function isDirectQueue(config: BrokerConfig, queue: Destination): boolean
 
 export function listDirectQueues(config: BrokerConfig): Destination[] {
   return listDeclaredQueues(config).filter((queue) => isDirectQueue(config, queue));
+}
+
+export function listDirectQueueKeys(config: BrokerConfig): DestinationKey[] {
+  return listDirectQueues(config).map(toDestinationKey);
 }
 
 /** How long clients may still send to the broker's queues after their routes have ended. */

@@ -10,17 +10,22 @@ import { isStaticGroup } from "./link-demand.ts";
 /**
  * Finds the broker into whose shared queue dispatch would put every message of a `direct` queue,
  * if there is one. Clients can then send there themselves.
+ *
+ * A failing link has no direct route. Its peer may be in the middle of a destroy whose notice did
+ * not arrive, and SQS can accept a message for a queue that it is deleting.
  */
 export function findDirectRoute(
   config: BrokerConfig,
   { destination, candidates }: Pick<DestinationView, "destination" | "candidates">,
   demand: ReadonlyMap<LinkId, readonly DemandGroup[]>,
+  failingLinks: ReadonlySet<LinkId>,
 ): Pick<DestinationView, "direct" | "directRegion"> | undefined {
   if (!isDirectQueue(config, destination)) return undefined;
   const brokers = new Set(
     candidates.map((candidate) => {
       if (candidate.to === "consumers") return config.broker;
       if (candidate.to === "private" || candidate.selectors) return undefined;
+      if (failingLinks.has(candidate.link)) return undefined;
       return findDirectPeer(config, candidate.link, demand.get(candidate.link) ?? []);
     }),
   );

@@ -31,6 +31,11 @@ export function withReportedState(
   return { ...record, state: handshake };
 }
 
+/** True if the standard circuit breaker is open, or the latest probes got no reply. */
+export function isLinkFailing(record: LinkRecord | undefined): boolean {
+  return record !== undefined && (record.openedAt !== undefined || hasMissedProbes(record));
+}
+
 function hasOpenBreaker(record: LinkRecord): boolean {
   return lanes.some((lane) => getBreaker(record, lane).openedAt !== undefined);
 }

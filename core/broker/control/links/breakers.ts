@@ -1,4 +1,5 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
+import { listDirectQueueKeys } from "../../../config/direct.ts";
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
@@ -39,7 +40,7 @@ import { listDestinationsRoutedOver } from "../shared/views.ts";
 /**
  * Opens a link's standard or FIFO circuit breaker after dispatch reports a failed send. Dispatch
  * then holds the link's messages of that kind, and the control function sends probes over the link
- * until one succeeds.
+ * until one succeeds. The standard breaker also ends the link's direct routes.
  *
  * Crash window: the broker record, which dispatch reads, is updated after the link record. A
  * redelivered event repeats that update.
@@ -67,7 +68,7 @@ export async function handleLinkFailure(
     return { destinations: [], dropped: "a probe has succeeded since" };
   await publishBreakerState(stateStore, link, lane, true);
   if (opened) await scheduleBreakerProbe(ports, link, breaker, at);
-  return { destinations: [] };
+  return { destinations: fifo ? [] : listDirectQueueKeys(config) };
 }
 
 /** Schedules the next probe of a link whose circuit breaker is open. */

@@ -1,5 +1,6 @@
 import { type BrokerConfig, serializeSharedConfig } from "../../../config/broker-config.ts";
 import { listStaticDestinations } from "../../../config/connector-filter.ts";
+import { listDirectQueueKeys } from "../../../config/direct.ts";
 import {
   findOutgoingConnector,
   listOutgoingConnectors,
@@ -15,7 +16,7 @@ import {
   shouldProbeEarly,
 } from "../../../link/handshake.ts";
 import { createLinkRecord } from "../../../link/link.ts";
-import { withReportedState } from "../../../link/reported-state.ts";
+import { isLinkFailing, withReportedState } from "../../../link/reported-state.ts";
 import { isPeerCountingMessages } from "../../../link/shutdown.ts";
 import { trackRecovery } from "../../../link/stall.ts";
 import type { Hello } from "../../../message/hello.ts";
@@ -77,7 +78,11 @@ export async function probeLink(
     ...(record.removal?.state === "stopped" && { stopped: true }),
   });
   return {
-    destinations: fellSilent ? await resetPeerSync(ports.stateStore, link) : [],
+    destinations: [
+      ...(fellSilent ? await resetPeerSync(ports.stateStore, link) : []),
+      // Without traffic over the link, only its probes show that its direct routes must end.
+      ...(isLinkFailing(stored?.value) ? listDirectQueueKeys(config) : []),
+    ],
     afterReconcile: async () => {
       await linkRows(ports.stateStore).write(link, record, stored);
       if (testedBreaker) await scheduleBreakerProbe(ports, link, testedBreaker, now);
@@ -209,11 +214,15 @@ export async function handleProbeReply(
   await scheduleRecoveryProbe(ports, stored?.value, updated);
   updated = withReportedState(cameUp ? undefined : stored?.value, updated, connector, now);
   await linkRows(ports.stateStore).write(event.link, updated, stored);
-  if (!cameUp) return { destinations: [] };
+  // Direct routes return when the link recovers. A redelivered reply may have recorded that already.
+  const mayHaveRecovered =
+    isLinkFailing(stored?.value) || stored?.value.answeredAt === event.counter;
+  const directQueues = mayHaveRecovered ? listDirectQueueKeys(config) : [];
+  if (!cameUp) return { destinations: directQueues };
   await ports.events.send([
     { to: config.broker, event: { event: "sync-demand", link: event.link } },
   ]);
-  return { destinations: listStaticDestinations(connector) };
+  return { destinations: [...listStaticDestinations(connector), ...directQueues] };
 }
 
 /** A link carries packs and handover counts only while the latest probe reply announces them. */

@@ -1,3 +1,4 @@
+import { listDirectQueueKeys } from "../../../config/direct.ts";
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import type { LinkRecord } from "../../../link/link.ts";
 import { withReportedState } from "../../../link/reported-state.ts";
@@ -48,9 +49,9 @@ export async function handleProbeTimeout(
     const record = withReportedState(stored.value, stalled, connector, now);
     await linkRows(stateStore).write(link, record, stored);
   }
-  if (isPeerStalled(stalled ?? stored.value))
-    await publishBreakerState(stateStore, link, { fifo: false }, true);
-  return { destinations: [] };
+  if (!isPeerStalled(stalled ?? stored.value)) return { destinations: [] };
+  await publishBreakerState(stateStore, link, { fifo: false }, true);
+  return { destinations: listDirectQueueKeys(config) };
 }
 
 /**

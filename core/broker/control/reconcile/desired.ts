@@ -116,7 +116,12 @@ function planQueueRouting(
   const routing = demotion ? buildDemotedRouting(snapshot, demotion) : { candidates };
   const directRoute = demotion
     ? undefined
-    : findDirectRoute(snapshot.config, { destination, candidates }, demand);
+    : findDirectRoute(
+        snapshot.config,
+        { destination, candidates },
+        demand,
+        getFailingLinks(snapshot),
+      );
   return {
     ...noRouting,
     ownQueues: destination.kind === "queue" ? live.flatMap(({ ownQueue }) => ownQueue ?? []) : [],
@@ -175,6 +180,10 @@ function listOutages(
     if (computeLinkDemand(from, snapshot.destination, [source]).size === 0) return [];
     return [{ link, outage: stopped ? "stopped" : "failing" } as const];
   });
+}
+
+function getFailingLinks({ links }: DestinationSnapshot): ReadonlySet<LinkId> {
+  return new Set(links.filter(({ failing }) => failing).map(({ connector }) => connector.link));
 }
 
 function getStoppedLinks({ links }: DestinationSnapshot): ReadonlySet<LinkId> {

@@ -15,7 +15,7 @@ import {
   type LinkRecord,
   type LinkState,
 } from "../../../link/link.ts";
-import { getHandshakeState } from "../../../link/reported-state.ts";
+import { getHandshakeState, isLinkFailing } from "../../../link/reported-state.ts";
 import type { Hash } from "../../../message/message.ts";
 import type {
   BrokerRecord,
@@ -50,6 +50,8 @@ export interface LinkSnapshot {
   readonly stopped: boolean;
   /** The peer is being destroyed. It has no demand, and subscriptions to it end at once. */
   readonly closed: boolean;
+  /** The standard circuit breaker is open, or the latest probes got no reply. */
+  readonly failing?: boolean;
   /** The handshake with the peer has succeeded. A link can be both `started` and `stopped`. */
   readonly started: boolean;
   /** The state that operators see. Absent before the first probe. */
@@ -190,6 +192,7 @@ function getLinkStatus(
     peerUnavailable: isPeerUnavailable(record, peerLease, now),
     stopped: isStopped(record, connector),
     closed: hasPeerShutDown(record),
+    failing: isLinkFailing(record),
     started: record !== undefined && getHandshakeState(record) === "started",
     state: record?.state,
     answeredAt: record?.answeredAt,
