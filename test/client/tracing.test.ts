@@ -16,8 +16,10 @@ import {
 import type { Context } from "aws-lambda";
 import { build } from "esbuild";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { createConnection } from "../../client/connection.ts";
 import { type Handler, type SpanMqEvent, spanmqMiddleware } from "../../client/index.ts";
 import { advance, FakeBroker, useFakeClock } from "./fake-broker.ts";
+import { errors, withDirectRoute } from "./producer/direct-network.ts";
 
 type Sent = FakeBroker["sent"][number];
 
@@ -65,6 +67,29 @@ describe("sending", () => {
       }
     },
   );
+
+  test.for([
+    ["a direct send", false],
+    ["the fallback of a failed direct send", true],
+  ] as const)("%s carries the context of its one span", async ([, fails]) => {
+    const target = new FakeBroker();
+    if (fails) target.beforeCall = () => Promise.reject(errors.timeout());
+    const direct = withDirectRoute(broker.context, target);
+    const connection = createConnection(direct, broker.shutdown.signal);
+    const id = await inSpan("root", () => connection.send("jobs", "a"));
+    expect([target.sentBodies, broker.sentBodies]).toEqual(fails ? [[], ["a"]] : [["a"], []]);
+    expect(exporter.getFinishedSpans()).toMatchObject([
+      {
+        name: "send queue://jobs",
+        parentSpanContext: spanNamed("root").spanContext(),
+        status: { code: SpanStatusCode.UNSET },
+        attributes: { "messaging.message.id": id },
+      },
+      { name: "root" },
+    ]);
+    await invoke([...target.sent, ...broker.sent], () => {});
+    expect(expectProcessedAfter("send queue://jobs").attributes["messaging.message.id"]).toBe(id);
+  });
 
   test("records a failed send", async () => {
     broker.beforeCall = () => Promise.reject(new RangeError("refused"));

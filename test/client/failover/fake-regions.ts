@@ -5,6 +5,7 @@ import type { StandbyClient } from "../../../client/standby/standby.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { ConnectionState } from "../../../core/presence/presence.ts";
 import { advance, FakeBroker } from "../fake-broker.ts";
+import { withDirectRoute } from "../producer/direct-network.ts";
 
 export const serverError = Object.assign(new Error("unavailable"), { $fault: "server" });
 
@@ -13,6 +14,8 @@ class FakeRegion extends FakeBroker {
   isDown = false;
   isControlRunning = true;
   settings: Partial<BrokerConfig> = {};
+  /** Receives the direct sends to the queue `jobs`. */
+  directTarget: FakeBroker | undefined;
   createStandby: (onProblem: (problem: Error) => void) => StandbyClient | undefined = () =>
     undefined;
   override beforeCall: FakeBroker["beforeCall"] = () => this.#throwIfDown();
@@ -26,7 +29,8 @@ class FakeRegion extends FakeBroker {
     };
     const config = { ...this.context.config, ...this.settings };
     const standby = this.createStandby(onProblem);
-    return { ...this.context, config, stateStore: { read } as never, standby, onProblem };
+    const context = { ...this.context, config, stateStore: { read } as never, standby, onProblem };
+    return this.directTarget ? withDirectRoute(context, this.directTarget) : context;
   }
 
   findState(id: string): ConnectionState | undefined {

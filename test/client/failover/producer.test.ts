@@ -1,5 +1,8 @@
-import { expect, test } from "vitest";
-import { useFakeClock } from "../fake-broker.ts";
+import { describe, expect, test } from "vitest";
+import { toTransportRecord } from "../../../aws/shared/codec.ts";
+import { readHeader } from "../../support/header.ts";
+import { FakeBroker, useFakeClock } from "../fake-broker.ts";
+import { errors } from "../producer/direct-network.ts";
 import { createRegions, serverError, settle } from "./fake-regions.ts";
 
 useFakeClock();
@@ -78,4 +81,43 @@ test("close waits for a resend, which ignores later changes to the buffer", asyn
   body.fill(0);
   await settle(connection.close());
   expect(b.sentBodies).toEqual(a.sentBodies);
+});
+
+describe("a direct send whose response is lost", () => {
+  /** The direct queue stores the first message, but does not confirm it. */
+  async function connectWithDirectRoutes() {
+    const regions = createRegions();
+    const queue = new FakeBroker();
+    regions.a.directTarget = queue;
+    regions.b.directTarget = queue;
+    const store = queue.send.bind(queue);
+    queue.send = async (command) => {
+      const response = await store(command);
+      if (queue.sent.length === 1) throw errors.timeout();
+      return response;
+    };
+    return { ...regions, queue, connection: await regions.connect() };
+  }
+
+  function listIds({ sent }: FakeBroker) {
+    return sent.map((entry) => readHeader(toTransportRecord(entry as never).attributes).directId);
+  }
+
+  test("takes the same broker's ingress queue with the same id, without a move", async () => {
+    const { a, queue, connection, moves, problems } = await connectWithDirectRoutes();
+    const id = await settle(connection.send("jobs", "1"));
+    expect([listIds(queue), listIds(a), moves]).toEqual([[id], [id], []]);
+    expect(problems).toMatchObject([{ code: "DIRECT_SEND_FAILED" }]);
+  });
+
+  test("is repeated on the next broker's route with another id if that queue fails too", async () => {
+    const { a, b, queue, connection, listReports } = await connectWithDirectRoutes();
+    a.beforeCall = () => Promise.reject(serverError);
+    const id = await settle(connection.send("jobs", "1"));
+    expect([connection.broker, queue.sentBodies, b.sent]).toEqual(["b", ["1", "1"], []]);
+    expect(listIds(queue).indexOf(id)).toBe(1);
+    expect(listReports("SEND_IN_DOUBT")).toMatchObject([
+      { broker: "a", messageId: id, message: expect.stringContaining("another id") },
+    ]);
+  });
 });

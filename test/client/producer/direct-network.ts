@@ -3,10 +3,12 @@ import { toTransportRecord } from "../../../aws/shared/codec.ts";
 import { createDirectSender } from "../../../client/producer/direct.ts";
 import type { SendOptions } from "../../../client/producer/message.ts";
 import { createProducer } from "../../../client/producer/producer.ts";
+import type { ConnectionContext } from "../../../client/shared/context.ts";
 import type { SpanMqError } from "../../../client/shared/errors.ts";
 import { createMemoryBodies } from "../../support/memory/bodies.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import { type Connector, networkOf } from "../../support/simulator/topologies.ts";
+import type { FakeBroker } from "../fake-broker.ts";
 
 const directBroker = {
   queues: ["orders"],
@@ -37,7 +39,21 @@ export async function startDirectNetwork(input = directNetwork()) {
 export const errors = {
   timeout: () => Object.assign(new Error("timed out"), { name: "TimeoutError" }),
   denied: () => Object.assign(new Error("denied"), { name: "AccessDenied", $fault: "client" }),
+  missing: () => Object.assign(new Error("gone"), { name: "QueueDoesNotExist", $fault: "client" }),
 };
+
+/** Gives a fake broker's context a direct route for the queue `jobs`, which leads to `target`. */
+export function withDirectRoute(context: ConnectionContext, target: FakeBroker): ConnectionContext {
+  const destinationPolicies = [{ destination: "queue://jobs", direct: true }] as const;
+  const view = { direct: "b", directRegion: "eu-west-1" };
+  const direct = createDirectSender({
+    ...context,
+    config: { ...context.config, queues: ["jobs"], destinationPolicies },
+    stateStore: { read: async () => ({ value: view }) } as never,
+    sqs: () => target as never,
+  });
+  return { ...context, direct };
+}
 
 /** The client's real producer, on the queues and the state table of a simulated broker. */
 export function connectProducer(network: Pick<SimulatedNetwork, "broker" | "cloud">, at: string) {
@@ -60,7 +76,9 @@ export function connectProducer(network: Pick<SimulatedNetwork, "broker" | "clou
     const arn = network.cloud.queues.arns().find((each) => each.endsWith(`:${name}`)) ?? "";
     const { MessageBody: Body, MessageAttributes, Id } = entry;
     const { body, attributes } = toTransportRecord({ Body, MessageAttributes });
-    return { Id, MessageId: network.cloud.queues.send(arn, { body, attributes }) };
+    const MessageId = network.cloud.queues.send(arn, { body, attributes });
+    if (MessageId === undefined) throw errors.missing();
+    return { Id, MessageId };
   }
 
   function createSqs(wrap: (store: () => object) => Promise<object>) {

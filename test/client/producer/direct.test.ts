@@ -1,9 +1,8 @@
 import { describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../client/shared/waiting.ts";
-import { createSeededRandom } from "../../support/hostile/random.ts";
 import { seed } from "../../support/seed.ts";
-import { findQueuedBodies } from "../../support/simulator/network.ts";
 import { advance, numbered, useFakeClock } from "../fake-broker.ts";
+import { runHistory } from "./direct-history.ts";
 import { connectProducer, directNetwork, errors, startDirectNetwork } from "./direct-network.ts";
 
 useFakeClock();
@@ -162,6 +161,31 @@ describe("the route", () => {
     expect(producer.calls).toEqual([remote, ingress, remote]);
   });
 
+  test("ends while the peer is stalled, and returns when it recovers", async () => {
+    const { network, consumer, producer } = await startPair();
+    network.stall("b");
+    await network.run(150_000);
+    await producer.send("stalled");
+    network.resume("b");
+    await network.run();
+    await producer.send("after");
+    await network.run(0);
+    expect(producer.calls).toEqual([ingress, remote]);
+    expect(consumer.bodies()).toEqual(["stalled", "after"]);
+  });
+
+  test("ends when a send over the link fails, and returns when a probe succeeds", async () => {
+    const { network, producer } = await startPair();
+    network.cut("a", "b");
+    network.send("a", "orders", ["routed"]);
+    await network.run(0);
+    await producer.send("interrupted");
+    network.heal("a", "b");
+    await network.run(10_000);
+    await producer.send("after");
+    expect(producer.calls).toEqual([ingress, remote]);
+  });
+
   test.for([
     ["a", { destinationPolicies: [] }],
     ["b", { destinationPolicies: [] }],
@@ -239,6 +263,26 @@ test("a destroy waits for stale routes to end before it counts the messages", as
     10_000,
   );
 });
+
+test.for([
+  ["over the link", { destinationPolicies: [] }],
+  ["with the direct policy", {}],
+] as const)(
+  "a late send %s stays at a peer that a destroyed broker could not notify",
+  async ([, settings]) => {
+    const input = directNetwork("a <-> b", {}, { a: settings });
+    const { network, consumer, producer } = await startPair(input);
+    // The brokers cannot reach each other, but the producer still reaches both regions.
+    network.cut("a", "b");
+    await network.run();
+    expect(await network.broker("b").tearDown(network.run)).toEqual([]);
+    await producer.send("after the last count");
+    consumer.goSilent();
+    network.broker("b").removeStack();
+    await network.run();
+    expect(network.depth("a", "orders")).toBe(1);
+  },
+);
 
 describe("deleting a direct queue", () => {
   const atB = (settings: object) => directNetwork("a <-> b", {}, { b: settings });
@@ -328,61 +372,14 @@ describe("a failed direct send", () => {
   });
 });
 
-test.for([0, 1])(
-  "loses nothing while routes change, links stop and calls fail (run %i)",
-  async (run) => {
-    const draw = createSeededRandom(seed + run);
-    const pick = <T>(items: readonly T[]) => items[Math.floor(draw("pick") * items.length)] as T;
-    const policies = [{ destination: "orders", direct: true, replayWhenNoConsumers: true }];
-    const settings = { destinationPolicies: policies };
-    const input = directNetwork("a <-> b", {}, { a: settings, b: settings });
-    const { network, consumer } = await startPair(input);
-    const producers = ["a", "b"].map((at) => connectProducer(network, at));
-    let inDoubt = 0;
-    for (const producer of producers) {
-      producer.beforeRead = async () => {
-        if (draw("read") < 0.02) throw errors.timeout();
-      };
-      producer.onDirectCall = async (store) => {
-        if (draw("call") > 0.05) return store();
-        const fault = pick(["denied", "lost request", "lost response"]);
-        if (fault === "lost response" && store()) inDoubt += 1;
-        throw fault === "denied" ? errors.denied() : errors.timeout();
-      };
-    }
-    const consumers = [consumer];
-    async function replaceConsumer(at = pick(["a", "b"])) {
-      await consumers.at(-1)?.close();
-      consumers.push(network.connect(at));
-      await consumers.at(-1)?.consume("orders", pick([{}, {}, {}, { exclusive: true }]));
-    }
-    const changes = [
-      replaceConsumer,
-      replaceConsumer,
-      () => consumers.at(-1)?.goSilent(),
-      () => network.command("a", "to-b", pick(["stop", "start", "start"] as const)),
-      () => network.command("b", "to-a", pick(["stop", "start", "start"] as const)),
-      () => pick([network.cut, network.heal, network.heal])("a", "b"),
-    ];
-
-    const ids = new Map<string, string>();
-    for (const body of numbered(600)) {
-      if (draw("change") < 0.06) await pick(changes)();
-      ids.set(body, await pick(producers).send(body));
-      await network.run(pick([0, 500, 3_000]));
-    }
-    network.heal("a", "b");
-    await network.command("a", "to-b", "start");
-    await network.command("b", "to-a", "start");
-    await replaceConsumer();
-    await network.run(20 * 60_000);
-
-    const received = consumers.flatMap((each) => each.received.map(({ message }) => message.id));
-    expect(new Set(received)).toEqual(new Set(ids.values()));
-    expect(received.length).toBeLessThanOrEqual(ids.size + inDoubt);
-    expect(findQueuedBodies(network, "m")).toEqual([]);
-    const calls = producers.flatMap((producer) => producer.calls);
-    expect(calls.filter((queue) => queue.endsWith("q-orders")).length).toBeGreaterThan(30);
-    expect(calls).toContain(ingress);
-  },
-);
+test("no random history loses, strands or needlessly repeats a message", async () => {
+  const occurred = new Set<string>();
+  for (let run = 0; run < 10; run++) await runHistory(seed + run, occurred);
+  expect([...occurred].sort()).toEqual([
+    "a backlog",
+    "a direct send",
+    "a duplicate",
+    "a fallback",
+    "a stale route",
+  ]);
+});
