@@ -2,6 +2,7 @@ import { expect } from "vitest";
 import { readConnections } from "../../../admin/destinations/consumers.ts";
 import { readDestinations } from "../../../admin/destinations/list.ts";
 import { listConsumerQueues } from "../../../admin/status/backlogs.ts";
+import type { BrokerId } from "../../../core/ids.ts";
 import { readHeader } from "../../support/header.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
@@ -38,10 +39,11 @@ export async function runHistory(seed: number, occurred: Set<string>): Promise<v
   await network.run(5_000);
   for (let index = 0; index < messageCount; index++) {
     if (draw("change") < 0.2) await makeChange(history);
-    await send(history, `m${index}`);
+    await send(history, `m${index}`, pick(history.brokers));
     await network.run(draw("pause") < 0.05 ? 200_000 : pick([0, 0, 500, 3_000]));
   }
   await endFaults(history);
+  await sendAroundLastMove(history);
   await network.run(settleMs);
   await checkAccountedFor(history);
   checkNoneStranded(history);
@@ -97,16 +99,17 @@ async function addConsumer(
   await consumer.consume("orders", options);
 }
 
+async function moveConsumers(history: History, to?: BrokerId, options?: object): Promise<void> {
+  for (const consumer of history.liveConsumers.splice(0)) await consumer.close();
+  await addConsumer(history, to, options);
+}
+
 async function makeChange(history: History): Promise<void> {
   const { network, links, liveConsumers, repairs, pick } = history;
   const { from, to } = pick(links);
-  const moveConsumers = async () => {
-    for (const consumer of liveConsumers.splice(0)) await consumer.close();
-    await addConsumer(history);
-  };
   const repair = () => repairs.shift()?.();
   await pick<() => unknown>([
-    ...Array(4).fill(moveConsumers),
+    ...Array(4).fill(() => moveConsumers(history)),
     ...Array(5).fill(repair),
     () => addConsumer(history),
     () => liveConsumers.shift()?.close(),
@@ -134,9 +137,22 @@ async function endFaults({ repairs }: History): Promise<void> {
   for (const repair of repairs.splice(0)) await repair();
 }
 
-async function send(history: History, body: string): Promise<void> {
+/** No later change starts a drain, so only a periodic check finds the sends on a stale route. */
+async function sendAroundLastMove(history: History): Promise<void> {
+  const { network, brokers, links, pick } = history;
+  const { from, to } = pick(links);
+  await moveConsumers(history, from, {});
+  await network.run();
+  for (const at of brokers) await send(history, `before-${at}`, at);
+  await moveConsumers(history, to);
+  await network.run(9_000);
+  for (const at of brokers) await send(history, `after-${at}`, at);
+}
+
+async function send(history: History, body: string, at: BrokerId): Promise<void> {
   const { network, producers, accepted, occurred, draw, pick } = history;
-  const [at, producer] = pick([...producers]);
+  const producer = producers.get(at);
+  if (!producer) throw new Error(`broker ${at} has no producer`);
   const view = await network.broker(at).stateStore.read("view", "", "queue://orders");
   const fault = draw("call") < 0.1 && pick(["denied", "lost request", "lost response"] as const);
   let isInDoubt = false;
