@@ -163,12 +163,14 @@ function listOnwardRoutes(
   );
   const routes = [...current, ...former].filter(({ to }) => to !== "queue");
   // Nobody should wait for a backlog that cannot move. Counting one that waits for a link, and
-  // has only this broker's own messages, could make two brokers wait for each other.
+  // has only this broker's own messages, could make two brokers wait for each other. A reserved
+  // backlog also gets the messages that consumers leave behind, which can be a peer's.
   const canMove = onward.length > 0 || mayReplay;
   const waitsForLink =
     handover !== undefined &&
     hasFormerRoute(handover, "link") &&
     !handover.peerBacklog &&
+    !handover.reservesBacklog &&
     now < handover.holdsAtSourceUntil &&
     !hasFormerRoute(handover, "queue") &&
     !hasSharedConsumers(candidates);

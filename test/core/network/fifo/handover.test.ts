@@ -167,6 +167,23 @@ test("a displaced owner that has stopped reading loses its messages after two mi
   expect([handled, await listFaults(net, "a")]).toEqual([sent, expect.not.stringContaining(queue)]);
 });
 
+test("a group waits for a message that a peer's consumer left behind during a handover", async () => {
+  const { net, handled, open, connect } = await createScene();
+  const owner = await open("b", exclusive);
+  owner.pause();
+  await keepSending(net, ["g-0"], second);
+  // This leaves b waiting for its link to a.
+  const brief = await connect("a", { ...exclusive, priority: 5 });
+  await net.run(second);
+  await brief.close();
+  await net.run(second);
+  await owner.close();
+  await keepSending(net, ["g-1"], 30 * second);
+  expect(net.depth("b", queue)).toBe(1);
+  await open("a", exclusive);
+  expect([handled, net.problems()]).toEqual([["g-0", "g-1"], []]);
+});
+
 test("a handover that makes no progress is reported, and stops waiting after ten minutes", async () => {
   const { net, handled, open } = await createScene();
   const owner = net.connect("a");
