@@ -18,9 +18,16 @@ export interface HealthyQueue {
   readonly undisturbedMs: number;
   /** The same while the peer accepts connections but never responds. */
   readonly hangingMs: number;
-  /** Median over the rounds of `hangingMs / undisturbedMs`. */
+  /** Median slowdown over the rounds, divided by that of a queue that the hang cannot affect. */
   readonly ratio: number;
   readonly ratios: readonly number[];
+}
+
+/** The median latencies of one period. */
+interface Latencies {
+  readonly localMs: number;
+  /** Of a local queue at the peer, which shows the machine's speed during the same seconds. */
+  readonly referenceMs: number;
 }
 
 const rounds = 3;
@@ -36,46 +43,52 @@ export async function watchHealthyQueue(
   messages: number,
   log: (line: string) => void,
 ): Promise<HealthyQueue> {
-  const seen: { readonly undisturbed: number; readonly hanging: number }[] = [];
-  await p50(world, messages);
+  const seen: { readonly undisturbed: Latencies; readonly hanging: Latencies }[] = [];
+  await measureLatencies(world, messages);
   for (let round = 1; round <= rounds; round += 1) {
     log(`measuring a healthy queue beside a hanging peer: round ${round} of ${rounds}`);
-    const undisturbed = await p50(world, messages);
+    const undisturbed = await measureLatencies(world, messages);
     peer.hang();
-    const hanging = await p50(world, messages);
+    const hanging = await measureLatencies(world, messages);
     await peer.answer();
     await peer.caughtUp();
     seen.push({ undisturbed, hanging });
   }
-  const ratios = seen.map(({ undisturbed, hanging }) => hanging / undisturbed);
+  const normalize = ({ localMs, referenceMs }: Latencies): number => localMs / referenceMs;
+  const ratios = seen.map(
+    ({ undisturbed, hanging }) => normalize(hanging) / normalize(undisturbed),
+  );
   return {
     messages,
     rounds,
-    undisturbedMs: median(seen.map(({ undisturbed }) => undisturbed)),
-    hangingMs: median(seen.map(({ hanging }) => hanging)),
+    undisturbedMs: median(seen.map(({ undisturbed }) => undisturbed.localMs)),
+    hangingMs: median(seen.map(({ hanging }) => hanging.localMs)),
     ratio: median(ratios),
     ratios,
   };
 }
 
-/** Sends at a steady pace to a local queue and to the peer, and consumes the local ones. */
-async function p50({ a }: BenchNetwork, messages: number): Promise<number> {
-  const consumed = latenciesAt(a.queue("near"), messages);
+/** Sends at a steady pace over the link and to a local queue of each broker. */
+async function measureLatencies({ a, b }: BenchNetwork, messages: number): Promise<Latencies> {
+  const local = latenciesAt(a.queue("near"), messages);
+  const reference = latenciesAt(b.queue("shared"), messages);
   const sends: Promise<unknown>[] = [];
   for (let sent = 0; sent < messages; sent += 1) {
-    sends.push(a.ingress.sqs.send(createTimestampedSend(a.ingress)));
+    sends.push(a.ingress.sqs.send(createTimestampedSend(a.ingress, "queue://near")));
     if (sent % batchForPeerEvery === 0) sends.push(sendBatches(a.ingress, 10, "queue://far"));
-    await pause(everyMs);
+    await pause(everyMs / 2);
+    sends.push(b.ingress.sqs.send(createTimestampedSend(b.ingress, "queue://shared")));
+    await pause(everyMs / 2);
   }
   await Promise.all(sends);
-  return median(await consumed);
+  return { localMs: median(await local), referenceMs: median(await reference) };
 }
 
-function createTimestampedSend({ url }: QueueHandle) {
+function createTimestampedSend({ url }: QueueHandle, destination: string): SendMessageCommand {
   return new SendMessageCommand({
     QueueUrl: url,
     MessageBody: String(performance.now()),
-    ...addressedTo("queue://near"),
+    ...addressedTo(destination),
   });
 }
 
