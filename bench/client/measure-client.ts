@@ -27,7 +27,7 @@ const queueName = "swift";
 /** Rounds on loopback are short and noisy. Rounds with a delay are slow and steady. */
 const rounds = {
   send: { loopback: 21, delayed: 11 },
-  consume: { loopback: 11, delayed: 3 },
+  consume: { loopback: 21, delayed: 3 },
 };
 /** Unmeasured rounds in an operation's first scenario, while V8 optimises. The others have one. */
 const firstWarmUps = { send: 10, consume: 5 };
