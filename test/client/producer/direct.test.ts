@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../client/shared/waiting.ts";
 import { seed } from "../../support/seed.ts";
+import { Crash } from "../../support/simulator/disturbance.ts";
 import { advance, numbered, useFakeClock } from "../fake-broker.ts";
 import { runHistory } from "./direct-history.ts";
 import { connectProducer, directNetwork, errors, startDirectNetwork } from "./direct-network.ts";
@@ -184,6 +185,27 @@ describe("the route", () => {
     await network.run(10_000);
     await producer.send("after");
     expect(producer.calls).toEqual([ingress, remote]);
+  });
+
+  test("returns although control fails after it has recorded the link's recovery", async () => {
+    const { network, producer } = await startPair();
+    network.cut("a", "b");
+    network.send("a", "orders", ["routed"]);
+    await network.run(0);
+    const { stateStore } = network.broker("a");
+    const { write } = stateStore;
+    const writes = vi
+      .spyOn(stateStore, "write")
+      .mockImplementation((...args) =>
+        args[0] === "view" ? Promise.reject(new Crash("write")) : write(...args),
+      );
+    network.heal("a", "b");
+    // Later replies arrive before the failed one succeeds.
+    await network.run(90_000);
+    writes.mockRestore();
+    await network.run(20 * 60_000);
+    await producer.send("after");
+    expect(producer.calls).toEqual([remote]);
   });
 
   test.for([

@@ -214,9 +214,10 @@ export async function handleProbeReply(
   await scheduleRecoveryProbe(ports, stored?.value, updated);
   updated = withReportedState(cameUp ? undefined : stored?.value, updated, connector, now);
   await linkRows(ports.stateStore).write(event.link, updated, stored);
-  // Direct routes return when the link recovers. A redelivered reply may have recorded that already.
-  const mayHaveRecovered =
-    isLinkFailing(stored?.value) || stored?.value.answeredAt === event.counter;
+  // Direct routes return when the link recovers. A redelivered reply may have recorded that and then
+  // failed, and the replies since then have seen a healthy link.
+  const mayBeRedelivered = stored !== undefined && stored.value.answeredAt >= event.counter;
+  const mayHaveRecovered = isLinkFailing(stored?.value) || mayBeRedelivered;
   const directQueues = mayHaveRecovered ? listDirectQueueKeys(config) : [];
   if (!cameUp) return { destinations: directQueues };
   await ports.events.send([
