@@ -25,7 +25,7 @@ import {
   findSubscriberArn,
   isFromSubscriber,
   readSubscribers,
-  type Subscriber,
+  type Subscribers,
 } from "./subscribers.ts";
 
 /** How many dead letters one scan can pass over. Each stays in flight until the scan ends. */
@@ -77,16 +77,17 @@ export function describeDeadLetter(
   broker: AdminBroker,
   queue: DeadLetterQueue,
   record: ScannedRecord,
-  subscribers: readonly Subscriber[],
+  subscribers: Subscribers,
 ): DeadLetter {
-  const { destination, arn, explanation: likelyCause } = findOrigin(broker, queue, record);
+  const origin = findOrigin(broker, queue, record, subscribers);
+  const { destination, arn } = origin;
   const readAs = queue.kind === "destination" ? toDestination(queue.queue) : destination;
   const decoded = readAs && decodeMessage(broker, record, readAs);
   const message = decoded && toAdminMessage(toReceivedMessage(decoded, record.receiveCount));
   // If SQS moved the message, a reason attribute is left over from an earlier failure.
   const stated = record.sourceArn ? undefined : readReason(record.attributes);
   const cause = stated?.why ?? message?.properties[failureCauseProperty]?.toString();
-  const explanation = likelyCause ?? cause;
+  const explanation = origin.explanation ?? cause;
   const wasMoved = record.sourceArn !== undefined || queue.kind === "consumer";
   const reason = stated?.reason ?? (wasMoved ? "receive-limit" : inferReason(cause));
   const redriveTo =

@@ -20,6 +20,10 @@ import { findTopic } from "../messages/decode.ts";
 import type { ScannedRecord } from "../messages/scan.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import type { DeadLetterQueue } from "../types/status.ts";
+import type { Subscribers } from "./subscribers.ts";
+
+/** Starts the explanation of a message that SNS may have failed to deliver to a function. */
+export const undeliveredPrefix = "SNS could not deliver this message";
 
 /** Where a dead letter came from, and so where a redrive returns it. */
 export interface Origin {
@@ -34,6 +38,7 @@ export function findOrigin(
   broker: AdminBroker,
   queue: DeadLetterQueue,
   record: ScannedRecord,
+  subscribers: Subscribers,
 ): Origin {
   const { own } = broker.addresses;
   const destination = findDestination(broker, queue, record);
@@ -45,7 +50,7 @@ export function findOrigin(
     return { destination, arn: queue.sources.length === 1 ? queue.sources[0] : named };
   }
   if (queue.kind === "system") {
-    const explanation = explainFunctionDelivery(broker, record);
+    const explanation = explainFunctionDelivery(broker, record, subscribers);
     if (explanation) return { destination, arn: undefined, explanation };
     return { destination, arn: findSystemSource(broker, record, destination) };
   }
@@ -95,18 +100,24 @@ function findSourceDestination(
 
 /**
  * SNS dead-letters the same envelope for a function as for the feed. The feed does not invoke
- * functions, so returning the message there would lose it.
+ * functions, so returning the message there would lose it. Any external subscription may be a
+ * function that the configuration does not declare.
  */
-function explainFunctionDelivery(broker: AdminBroker, record: ScannedRecord): string | undefined {
+function explainFunctionDelivery(
+  broker: AdminBroker,
+  record: ScannedRecord,
+  { externalTopics }: Subscribers,
+): string | undefined {
   const publisher = readReason(record.attributes) ? undefined : findPublisher(broker, record);
   if (publisher?.owner !== broker.config.broker) return undefined;
   const topic = toDestinationKey(publisher.topic);
   const functions = broker.config.consumers.flatMap(({ destination, functionPath }) =>
     destination === topic && functionPath ? [functionPath] : [],
   );
-  if (functions.length === 0) return undefined;
+  if (functions.length === 0 && !externalTopics.has(topic)) return undefined;
+  const receiver = functions.join(" or ") || "a Lambda function";
   return (
-    `SNS could not deliver this message, probably to ${functions.join(" or ")}. Restore the ` +
+    `${undeliveredPrefix}, probably to ${receiver}. Restore the ` +
     `function and its invoke permission. A redrive with --to ${topic} then publishes the ` +
     "message to all subscribers."
   );

@@ -9,14 +9,14 @@ import type { DeadLetterQueue } from "../types/status.ts";
 import { createDeadLetterFilter, createScan, describeDeadLetter, maxSkipped } from "./list.ts";
 import { selectDeadLetterQueues } from "./queues.ts";
 import { parseRedirect, type Redirect, resend, type SelectedLetter } from "./resend.ts";
-import { readSubscribers, type Subscriber } from "./subscribers.ts";
+import { readSubscribers, type Subscribers } from "./subscribers.ts";
 
 interface RedriveRun {
   readonly broker: AdminBroker;
   readonly request: RedriveRequest;
   readonly redirect: Redirect | undefined;
   readonly matches: (letter: DeadLetter) => boolean;
-  readonly subscribers: readonly Subscriber[];
+  readonly subscribers: Subscribers;
   /** Later dead letters stay. With `sqsIds` none is too new, because a redrive changes the id. */
   readonly sentBefore: number;
   /** The requested SQS ids that the scans have not met yet. */

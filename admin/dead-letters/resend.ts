@@ -28,7 +28,7 @@ import { parseName } from "../shared/names.ts";
 import { describeSendFailure, getSqsClient } from "../shared/queues.ts";
 import { deliverToSubscription } from "../subscriptions/deliver.ts";
 import type { DeadLetter } from "../types/messages.ts";
-import { getIngressArn } from "./origin.ts";
+import { getIngressArn, undeliveredPrefix } from "./origin.ts";
 import { isQueueArn } from "./queues.ts";
 import { isFromSubscriber } from "./subscribers.ts";
 
@@ -69,7 +69,10 @@ export async function resend(
   if (!redirect && original && isFromSubscriber(record, original, letter.reason))
     return returnToSubscriber(broker, selected, original);
   const arn = redirect?.arn ?? letter.redriveTo;
-  if (arn === undefined) return "its origin is unknown: choose a target with --to";
+  if (arn === undefined)
+    return letter.explanation?.startsWith(undeliveredPrefix)
+      ? letter.explanation
+      : "its origin is unknown: choose a target with --to";
   if (redirect && isPack(record))
     return "it is a pack of FIFO messages that only its link can read: redrive it without --to";
   const target = parseQueueArn(arn);

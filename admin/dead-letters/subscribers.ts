@@ -1,3 +1,4 @@
+import { discoveryRows } from "../../core/broker/state/rows.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestination } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
@@ -9,14 +10,29 @@ import type { ScannedRecord } from "../messages/scan.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 
 /** A durable subscription or an open non-durable subscriber, named as a dead letter names it. */
-export interface Subscriber {
+interface Subscriber {
   readonly subscription?: string;
   readonly consumer?: string;
   readonly destination: string;
   readonly arn: string;
 }
 
-export async function readSubscribers(broker: AdminBroker): Promise<readonly Subscriber[]> {
+/** Who receives a broker's topic messages. */
+export interface Subscribers {
+  readonly queues: readonly Subscriber[];
+  /** The keys of the topics that have SNS subscriptions which the broker did not create. */
+  readonly externalTopics: ReadonlySet<string>;
+}
+
+export async function readSubscribers(broker: AdminBroker): Promise<Subscribers> {
+  const discoveries = await discoveryRows(broker.stateStore).list();
+  return {
+    queues: await readSubscriberQueues(broker),
+    externalTopics: new Set(discoveries.filter(({ value }) => value.found > 0).map(({ id }) => id)),
+  };
+}
+
+async function readSubscriberQueues(broker: AdminBroker): Promise<readonly Subscriber[]> {
   const connections = await readConnections(broker);
   const subscribers: Subscriber[] = [];
   for (const durable of await readDurables(broker, connections)) {
@@ -54,12 +70,12 @@ export function isFromSubscriber(
 
 /** Returns the queue of the subscriber that a dead letter names, if it still takes the topic. */
 export function findSubscriberArn(
-  subscribers: readonly Subscriber[],
+  { queues }: Subscribers,
   record: ScannedRecord,
   topic: Destination,
 ): string | undefined {
   const { subscription, consumer } = readReason(record.attributes) ?? {};
-  const [match, another] = subscribers.filter(
+  const [match, another] = queues.filter(
     (subscriber) =>
       subscriber.subscription === subscription &&
       subscriber.consumer === consumer &&

@@ -96,8 +96,7 @@ export class ImportedTopic extends BrokerDestination {
     Annotations.of(this).addWarningV2(
       "spanmq:undeclared-subscriber",
       `${key}: broker ${config.broker} does not know ${path}. The function can miss other brokers' ` +
-        "messages for its first ten minutes, nothing reports the loss of its subscription, and a " +
-        "redrive without --to deletes its dead letters without invoking it. " +
+        "messages for its first ten minutes, and nothing reports the loss of its subscription. " +
         `Add { "destination": "${key}", "function": "${path}" } to the broker's "consumers"`,
     );
   }

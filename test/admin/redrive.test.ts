@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { listDeadLetters } from "../../admin/dead-letters/list.ts";
 import { redrive } from "../../admin/dead-letters/redrive.ts";
 import { toAttributes } from "../../aws/shared/codec.ts";
+import { discoveryRows } from "../../core/broker/state/rows.ts";
 import { encodePack } from "../../core/message/pack.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
 
@@ -123,7 +124,11 @@ test("reads no further once it has met every selected SQS id, even one that fail
 
 test("keeps what SNS could not deliver to a function until the operator names a target", async () => {
   const letter = inEnvelopeFrom("a", "prices");
-  expect(await runRedrive([letter])).toMatchObject({ redriven: 0, calls: ["release"] });
+  expect(await runRedrive([letter])).toMatchObject({
+    redriven: 0,
+    failed: [{ error: expect.stringMatching(/Team\/Ticker.*--to topic:\/\/prices/) }],
+    calls: ["release"],
+  });
   expect((await runRedrive([letter], undefined, "topic://prices")).calls).toEqual([
     "send spanmq-n-a-sys-ingress",
     "delete",
@@ -141,6 +146,13 @@ test("keeps what SNS could not deliver to a function until the operator names a 
       message: { text: "body" },
     },
   ]);
+});
+
+test("keeps what SNS could not deliver if the topic has an undeclared subscriber", async () => {
+  expect(await runRedrive([inEnvelopeFrom("a", "alerts")])).toMatchObject({
+    failed: [{ error: expect.stringContaining("--to topic://alerts") }],
+    calls: ["release"],
+  });
 });
 
 async function runRedrive(
@@ -165,7 +177,11 @@ async function runRedrive(
       throw Object.assign(new Error("no response"), { name: "TimeoutError" });
     return { Successful: Entries };
   }
-  const network = toNetwork([createFakeBroker(input, "a", respond)]);
+  const broker = createFakeBroker(input, "a", respond);
+  const discoveries = discoveryRows(broker.stateStore);
+  await discoveries.write("topic://news", { found: 0, lookedAt: 1, since: 1 }, undefined);
+  await discoveries.write("topic://alerts", { found: 1, lookedAt: 1, since: 1 }, undefined);
+  const network = toNetwork([broker]);
   return {
     ...(await redrive(network, { broker: "a", queue: "system", sqsIds, ...(to && { to }) })),
     calls,
