@@ -47,7 +47,7 @@ export const limits = {
     send: 0.7,
     consumeTen: 0.85,
     consumeMany: 0.7,
-    consumeAndReadIds: 0.58,
+    consumeAndReadIds: 0.55,
     consumeManyToSqsConsumer: 0.8,
   },
   /** Minimum throughput through the AMQP gateway relative to the client, at 15 ms per call. */

@@ -18,7 +18,7 @@ export interface HealthyQueue {
   readonly undisturbedMs: number;
   /** The same while the peer accepts connections but never responds. */
   readonly hangingMs: number;
-  /** Median slowdown over the rounds, divided by that of a queue that the hang cannot affect. */
+  /** Median slowdown over the rounds, divided by that of a local queue at the peer. */
   readonly ratio: number;
   readonly ratios: readonly number[];
 }
