@@ -1,3 +1,5 @@
+import type { DeliverySendResult } from "./progress.ts";
+
 /** The largest `DelaySeconds` that SQS accepts. */
 export const maxSqsDelaySeconds = 900;
 
@@ -9,10 +11,17 @@ export function getBackOffSeconds(receiveCount: number): number {
 }
 
 /**
- * Like `getBackOffSeconds`, but at most a minute for the first 100 receives. A FIFO message may
- * have used those up while it waited for a handover, and a long delay would block its whole group.
+ * Returns the delay before dispatch tries a message again. In two cases, it is at most a minute for
+ * the first 100 receives, which the message may have used up for another reason:
+ * - A long delay would block a FIFO message's whole group.
+ * - A missing target rarely needs an operator. Control creates it, or the message is rerouted.
  */
-export function getFifoBackOffSeconds(receiveCount: number): number {
+export function getDispatchBackOffSeconds(
+  receiveCount: number,
+  isFifo: boolean,
+  sendResult?: DeliverySendResult<unknown>,
+): number {
   const seconds = getBackOffSeconds(receiveCount);
-  return receiveCount > 100 ? seconds : Math.min(seconds, 60);
+  const isMissing = sendResult?.status === "rejected" && sendResult.cause === "missing";
+  return (isFifo || isMissing) && receiveCount <= 100 ? Math.min(seconds, 60) : seconds;
 }

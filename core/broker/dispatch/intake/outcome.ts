@@ -1,9 +1,9 @@
-import { getBackOffSeconds, getFifoBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getBackOffSeconds, getDispatchBackOffSeconds } from "../../../delivery/back-off.ts";
 import { isComplete } from "../../../delivery/deliver.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
-import type { Message, TransportRecord } from "../../../message/message.ts";
+import type { TransportRecord } from "../../../message/message.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 import { type Step, toRetryStep, toSteps } from "./steps.ts";
@@ -125,21 +125,17 @@ function getRetryDelaySeconds(
   if ("outcome" in result) {
     if (isComplete(result)) return undefined;
     if (result.outcome === "in-progress") return Math.ceil(result.retryAfterMs / 1_000);
-    return getMessageBackOffSeconds(result.delivery.message, receiveCount);
+    const { destination } = result.delivery.message;
+    const sendResult = result.outcome === "retry" ? result.sendResult : undefined;
+    return getDispatchBackOffSeconds(receiveCount, isFifo(destination), sendResult);
   }
   const { plan, message } = result;
   if (plan.action !== "retry") return undefined;
-  const seconds = getMessageBackOffSeconds(message, receiveCount);
+  const seconds = getDispatchBackOffSeconds(receiveCount, isFifo(message.destination));
   if (plan.reason === "handover") return Math.min(seconds, maxHandoverRetrySeconds);
   if (plan.reason !== "behind-replay") return seconds;
   const extraSeconds = Math.max(0, receiveCount - quickReplayRetries);
   return Math.min(seconds, maxHandoverRetrySeconds + extraSeconds);
-}
-
-function getMessageBackOffSeconds({ destination }: Message, receiveCount: number): number {
-  return isFifo(destination)
-    ? getFifoBackOffSeconds(receiveCount)
-    : getBackOffSeconds(receiveCount);
 }
 
 function copyDisposition(outcome: RecordOutcome | undefined): Disposition {

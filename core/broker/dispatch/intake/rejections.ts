@@ -1,4 +1,4 @@
-import { getBackOffSeconds, getFifoBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getDispatchBackOffSeconds } from "../../../delivery/back-off.ts";
 import type { DeliverySendResult } from "../../../delivery/progress.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
 import type { TransportRecord } from "../../../message/message.ts";
@@ -57,14 +57,13 @@ export async function reportFailingTargets(
     // A later record may still ask for the set-aside queue.
     if (hasLasted) reported.add(key);
     const { why } = sendResult;
-    const getDelaySeconds = isFifo ? getFifoBackOffSeconds : getBackOffSeconds;
     const fault = {
       id: `send|${key}`,
       what: `cannot send to ${describeTarget(target)}, and keeps retrying`,
       resource: key,
       error: why,
       ...(!isFifo && { since: now - lastingMs }),
-      retryInMs: getDelaySeconds(receiveCount) * 1_000,
+      retryInMs: getDispatchBackOffSeconds(receiveCount, isFifo, sendResult) * 1_000,
     };
     await reportFault(stateStore, fault, now);
     if (hasLasted && isWorthSettingAside(target, sendResult))

@@ -203,6 +203,20 @@ test.for([
   expect(getBackOffSeconds(receives)).toBe(seconds);
 });
 
+test.for([
+  { cause: "missing", receives: 11, seconds: 60 },
+  { cause: "missing", receives: 101, seconds: 1_800 },
+  { cause: "denied", receives: 11, seconds: 1_800 },
+] as const)(
+  "a send that is rejected as $cause on receive $receives is retried after $seconds s",
+  ({ cause, receives, seconds }) => {
+    const results = [retried(sendPlan, rejected(cause))];
+    expect(toRecordOutcome(arrival, results, undefined, receives)).toMatchObject({
+      delaySeconds: seconds,
+    });
+  },
+);
+
 test("a message that waits for a promotion's replay has enough receives for eight hours", () => {
   const results = [planned({ action: "retry", reason: "behind-replay", destination })];
   const delays = Array.from({ length: 299 }, (_, index) => {
