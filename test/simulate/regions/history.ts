@@ -32,6 +32,8 @@ export interface MessageHistory {
   readonly deliveries: Delivery[];
   readonly crossings: { readonly from: string; readonly to: string; readonly stay: string }[];
   readonly replays: Replay[];
+  /** A promoted broker released it from a parked queue, in place of its stay at the primary. */
+  readonly releases: Replay[];
   /** The stays in which it was parked. A promotion can end those without a crossing. */
   readonly parkedStays: string[];
 }
@@ -134,21 +136,39 @@ export function recordHistory(net: SimulatedNetwork) {
       history.parkedStays.push(nameStay(broker, message));
   }
 
+  /** A released message has the path of a replayed one that its standby has received. */
+  function recordRelease(wire: WireMessage): void {
+    for (const { history, message } of decodeSigned(wire)) {
+      const { brokerPath, recovery } = message;
+      const [from, to] = [brokerPath.at(-1), brokerPath.at(-2)];
+      if (!recovery || !from || !to) continue;
+      const parked = nameStay(to, { ...message, brokerPath: brokerPath.slice(0, -2) });
+      const stay = nameStay(from, { ...message, brokerPath: brokerPath.slice(0, -1) });
+      const isKnown = [...history.replays, ...history.releases].some((each) => each.stay === stay);
+      const hasReturned = history.crossings.some((each) => each.stay === stay && each.to === to);
+      if (history.parkedStays.includes(parked) && !isKnown && !hasReturned)
+        history.releases.push(describeReplay(from, to, stay, message));
+    }
+  }
+
+  function describeReplay(from: string, to: string, stay: string, message: Message): Replay {
+    return {
+      from,
+      to,
+      stay,
+      at: net.now(),
+      index: ++replayCount,
+      isLate: message.recovery === "late",
+      requestedAt: requests.get(from) ?? 0,
+    };
+  }
+
   function recordInbound(to: string, from: string, wire: WireMessage): void {
     for (const { history, header, message } of decodeSigned(wire)) {
       const stay = nameStay(from, message);
       history.isProtected ||= copiedAbroad.has(history);
       if (header.from === from) history.crossings.push({ from, to, stay });
-      else
-        history.replays.push({
-          from,
-          to,
-          stay,
-          at: net.now(),
-          index: ++replayCount,
-          isLate: message.recovery === "late",
-          requestedAt: requests.get(from) ?? 0,
-        });
+      else history.replays.push(describeReplay(from, to, stay, message));
     }
   }
 
@@ -166,6 +186,7 @@ export function recordHistory(net: SimulatedNetwork) {
       else logSend(queue, wire);
       if (queue.includes("-sys-undelivered-")) recordParked(queue.slice(0, 1), wire);
       if (to && from) recordInbound(to, from, wire);
+      if (wire.attributes[headerAttribute]?.value.includes('"recovery"')) recordRelease(wire);
       return id;
     }) satisfies typeof send,
   });
@@ -187,6 +208,7 @@ export function recordHistory(net: SimulatedNetwork) {
         deliveries: [],
         crossings: [],
         replays: [],
+        releases: [],
         parkedStays: [],
       });
     },

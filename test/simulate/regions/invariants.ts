@@ -45,12 +45,13 @@ function wasReported({ earlier }: Overtake, { history, orderRisks }: Outcome): b
 }
 
 function checkMessage(message: MessageHistory, outcome: Outcome): readonly string[] {
-  const { deliveries, replays, isProtected, origin, id, body } = message;
+  const { deliveries, replays, releases, isProtected, origin, id, body } = message;
   const mayBeLost = !isProtected && origin === outcome.lost;
   const checks = {
     "was lost": deliveries.length === 0 && !mayBeLost,
     "was duplicated": deliveries.length > 1 + countPermittedRepeats(message, outcome),
     "was replayed after its receipt": replays.some((replay) => hadReceipt(replay, outcome)),
+    "was released after its receipt": releases.some((release) => hadReceipt(release, outcome)),
     "got no timely receipt": deliveries.some((delivery) => lacksReceipt(delivery, outcome)),
     "was delivered at a demoted broker": deliveries.some(
       ({ demotedForMs = 0 }) => demotedForMs > clientDelayMs,
@@ -67,13 +68,14 @@ function checkMessage(message: MessageHistory, outcome: Outcome): readonly strin
 /**
  * A message repeats if dispatch crashed after sending it, or if a standby replayed a stay that the
  * primary ended itself: its consumer got the message, it went to another broker, or the primary
- * released it from a parked queue and could not pass on the receipt.
+ * released it from a parked queue and could not pass on the receipt. A standby's release of a parked
+ * message counts as a replay.
  */
 function countPermittedRepeats(
-  { crashes, replays, deliveries, crossings, parkedStays }: MessageHistory,
+  { crashes, replays, releases, deliveries, crossings, parkedStays }: MessageHistory,
   { history }: Outcome,
 ): number {
-  const repeated = replays.filter(
+  const repeated = [...replays, ...releases].filter(
     ({ stay, to }) =>
       deliveries.some((delivery) => delivery.stay === stay) ||
       (history.pendingReceipts.has(stay) && parkedStays.includes(stay)) ||

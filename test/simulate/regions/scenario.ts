@@ -260,6 +260,7 @@ function countMessages({ messages }: History): Record<string, number> {
   return {
     messages: all.length,
     "messages promoted": delivered("promoted").length,
+    "messages released": all.filter(({ releases }) => releases.length > 0).length,
     "messages late": delivered("late").length,
     "messages that crossed twice": all.filter(({ crossings }) => crossings.length > 1).length,
     "messages repeated": all.filter(({ deliveries }) => deliveries.length > 1).length,

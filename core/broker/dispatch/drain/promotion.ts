@@ -104,6 +104,7 @@ async function releaseUnconsumed(
 /**
  * Routes messages at the standby as if they had been to the primary and back. The primary may have
  * accepted one, and its copy then has the same path and claim key, so the audit drops one of them.
+ * The primary may also have delivered one, so they are marked like replayed messages.
  */
 async function release(
   ports: IntakePorts,
@@ -116,7 +117,11 @@ async function release(
   const { copies, identity } = ports;
   const messages = parked.map(({ record: { ref }, message }) => ({
     ref,
-    message: { ...message, brokerPath: [...message.brokerPath, identity.self, primary] },
+    message: {
+      ...message,
+      brokerPath: [...message.brokerPath, identity.self, primary],
+      recovery: message.recovery ?? "promoted",
+    },
   }));
   const routed = await planRoutes(ports, messages, broker, now);
   const planned = await keepBehindSetAside(ports, routed, broker, now);

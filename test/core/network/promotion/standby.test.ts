@@ -89,7 +89,7 @@ describe("after a forced promotion, the standby", () => {
     },
   );
 
-  test("delivers its parked standard messages without a replay", async () => {
+  test("delivers its parked standard messages without a replay, as possible repeats", async () => {
     const net = await createNetwork();
     await open(net, "us", jobs, { isIdle });
     net.timeOutSends("eu", "us", "hangs");
@@ -97,7 +97,9 @@ describe("after a forced promotion, the standby", () => {
     await net.run(second);
     fail(net, "us");
     await decide(net, "us", "eu");
-    expect((await open(net, "eu", jobs)).bodies()).toEqual(["m-0"]);
+    const atEu = await open(net, "eu", jobs);
+    expect(atEu.bodies()).toEqual(["m-0"]);
+    expect(atEu.received).toMatchObject([{ message: { recovery: "promoted" } }]);
   });
 
   test.for([jobs, orders])(
