@@ -5,7 +5,7 @@ import { canCarryPromotion, findDemotion, listTakeovers } from "../../../link/de
 import { isForced, isReplaying, type Promotion } from "../../../link/promotion.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
-import type { Plan } from "../../../routing/plan.ts";
+import { getPlanLink, type Plan } from "../../../routing/plan.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 import type { RoutableMessage } from "../shared/types.ts";
 
@@ -40,6 +40,19 @@ export function markArrivalIfLate(broker: BrokerRecord, routable: RoutableMessag
     );
   if (isLate) return { ...message, recovery: "late" };
   return markIfLate(broker, message, sentAt ?? arrivedAt);
+}
+
+/**
+ * Whether a claim's plan names a link that a forced demotion has taken away from the message. The
+ * standby may have replayed it, and only the standby can drop the repeat.
+ */
+export function isSupersededByPromotion(
+  storedPlan: Plan,
+  { destination }: Message,
+  broker: BrokerRecord,
+): boolean {
+  const demotion = findDemotion(broker, broker.config.broker, destination);
+  return demotion !== undefined && isForced(demotion) && getPlanLink(storedPlan) !== undefined;
 }
 
 /**

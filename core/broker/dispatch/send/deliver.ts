@@ -10,6 +10,7 @@ import type { MessageSender } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { isSupersededByPromotion } from "../plan/promotion.ts";
 import type {
   DeliveryOptions,
   MessageDelivery,
@@ -106,7 +107,9 @@ function createStrategy(
     sendBatch: (deliveries) => sendToTargets(context, deliveries),
     withPlan: (delivery, storedPlan) => ({
       ...delivery,
-      plan: choosePlanAfterTakeover(storedPlan, delivery.plan, broker.config.connectors),
+      plan: isSupersededByPromotion(storedPlan, delivery.message, broker)
+        ? delivery.plan
+        : choosePlanAfterTakeover(storedPlan, delivery.plan, broker.config.connectors),
     }),
     chooseFallback: (delivery, rejection) =>
       chooseFallback(delivery, rejection, onRejection) ?? setAside(delivery, rejection),

@@ -1,7 +1,8 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { dispatchBatch } from "../../../../core/broker/dispatch/intake/intake.ts";
 import { toDestination } from "../../../../core/destination/destination.ts";
 import { brokerId } from "../../../../core/ids.ts";
+import { Crash } from "../../../support/simulator/disturbance.ts";
 import { bodies, findQueuedBodies } from "../../../support/simulator/network.ts";
 import { decide } from "../../../support/simulator/promotions.ts";
 import {
@@ -114,6 +115,18 @@ describe.for([jobs, orders])("a broker that is demoted for %s", (queue) => {
     net.heal("ap");
     await net.run();
     expect(atAp.bodies()).toEqual(["o-0"]);
+  });
+
+  test("hands the standby what a crashed invocation had claimed for a third broker", async () => {
+    const net = await createNetwork({ topology: "us <-> eu, us <-> ap" });
+    const atAp = await open(net, "ap", queue);
+    vi.spyOn(net.broker("us").ports.targets, "sendBatch").mockRejectedValueOnce(new Crash("send"));
+    send(net, "us", queue, ["m-0"]);
+    await net.run(second);
+    await decide(net, "us", "eu");
+    await net.run(10 * minute);
+    const atEu = await open(net, "eu", queue);
+    expect([atAp.bodies(), atEu.bodies(), listRecoveries(atEu)]).toEqual([[], ["m-0"], ["late"]]);
   });
 
   test("adds no duplicate of a parked message in a planned promotion", async () => {
