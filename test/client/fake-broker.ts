@@ -63,6 +63,8 @@ export class FakeBroker {
   maxReceiveCount: number | undefined;
   /** Overrides what GetQueueAttributes returns. */
   attributes: Record<string, string> = {};
+  /** Received with each message. One in a private queue needs a header with its destination. */
+  messageAttributes: Message["MessageAttributes"];
   /** Runs before each call, and may delay it or throw. */
   beforeCall: (action: string, bodies: string[]) => unknown = () => {};
   failsEntry: (action: string, body: string) => boolean = () => false;
@@ -169,7 +171,8 @@ export class FakeBroker {
           ApproximateReceiveCount: String(this.receiveCounts.get(Body)),
           ...(stored.group && { SequenceNumber: "1", MessageGroupId: stored.group }),
         };
-        return { Body, MessageId: Body, ReceiptHandle: Body, Attributes };
+        const MessageAttributes = this.messageAttributes;
+        return { Body, MessageId: Body, ReceiptHandle: Body, Attributes, MessageAttributes };
       });
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import { sha256 } from "../../../aws/crypto/keys.ts";
+import { headerAttribute } from "../../../core/message/wire/attributes.ts";
 import { getStayName } from "../../../core/standby/stay.ts";
 import { settle } from "../failover/fake-regions.ts";
 import { advance, numbered, useFakeClock } from "../fake-broker.ts";
@@ -113,10 +114,15 @@ describe("fencing", () => {
     expect(startedAt.length + broker.sent.length + broker.queue.size).toBe(200);
   });
 
-  test("leaves a FIFO group in its queue, after one receive", async () => {
+  test.for([
+    { kind: "shared", options: {} },
+    { kind: "private", options: { prefetchSize: 5 } },
+  ])("leaves a FIFO group in its $kind queue, after one receive", async ({ options }) => {
     const { broker, standby, connection } = connectProtected({ "queue://a.fifo": {} });
     const handler = vi.fn();
-    await connection.consume("a.fifo", handler);
+    const StringValue = JSON.stringify({ v: 1, destination: "queue://a.fifo" });
+    broker.messageAttributes = { [headerAttribute]: { DataType: "String", StringValue } };
+    await connection.consume("a.fifo", handler, options);
     await advance(3_000);
     standby.promote();
     broker.enqueue(numbered(3), "g");

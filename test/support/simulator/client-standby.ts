@@ -1,6 +1,7 @@
 import { readBrokerRecord } from "../../../core/broker/state/rows.ts";
 import { type Destination, toDestination } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
+import { isPattern } from "../../../core/destination/filter.ts";
 import { findDemotion } from "../../../core/link/demotion.ts";
 import { encodeProducer, type ProducerMessage } from "../../../core/message/encode/encode.ts";
 import { getSharedQueueGroup } from "../../../core/message/group.ts";
@@ -94,12 +95,15 @@ export function createSimulatedStandbyClient(
       return true;
     },
 
-    /** Whether the consumer leaves this SQS queue alone. `queue` is set if it is a shared one. */
-    async isPaused(arn: string, queue: Destination | undefined): Promise<boolean> {
+    /** Whether the consumer leaves this SQS queue alone, which holds the messages of `parts`. */
+    async isPaused(arn: string, parts: readonly Destination[]): Promise<boolean> {
       if ((pausedUntil.get(arn) ?? 0) > cloud.now()) return true;
-      if (!queue || !findDemotion(state, self, queue)) return false;
+      const isDemoted = (): boolean =>
+        parts.length > 0 &&
+        parts.every((part) => !isPattern(part) && findDemotion(state, self, part) !== undefined);
+      if (!isDemoted()) return false;
       await refresh();
-      return findDemotion(state, self, queue) !== undefined;
+      return isDemoted();
     },
 
     /** Gives a received message back if its queue is demoted, and returns whether it did. */

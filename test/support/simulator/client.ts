@@ -58,7 +58,10 @@ const maxVisibilityMs = 12 * 3_600_000;
 interface ReadQueue {
   readonly consumer: string;
   readonly arn: string;
+  /** Set if it is a destination's own queue. */
   readonly destination: Destination | undefined;
+  /** The destinations whose messages it holds. */
+  readonly parts: readonly Destination[];
 }
 
 /**
@@ -105,22 +108,19 @@ export function createSimulatedClient(
   const listQueues = (consumer: ConsumerSpec): readonly ReadQueue[] => {
     const cached = queues.get(consumer);
     if (cached) return cached;
-    const read = buildClientPresence({ connection, consumers: [consumer] }, 0).map(
-      ({ destination, ownQueue }): ReadQueue => {
-        const queue = { to: "queue", destination: toDestination(destination) } as const;
-        if (ownQueue === undefined)
-          return {
-            consumer: consumer.id,
-            arn: broker.where.queueOf(queue).arn,
-            destination: queue.destination,
-          };
-        return {
-          consumer: consumer.id,
-          arn: broker.where.queueOf({ to: "own-queue", queue: ownQueue }).arn,
-          destination: undefined,
-        };
-      },
-    );
+    const presence = buildClientPresence({ connection, consumers: [consumer] }, 0);
+    const read = presence.map(({ destination: name, ownQueue }): ReadQueue => {
+      const destination = toDestination(name);
+      if (ownQueue === undefined) {
+        const { arn } = broker.where.queueOf({ to: "queue", destination });
+        return { consumer: consumer.id, arn, destination, parts: [destination] };
+      }
+      const { arn } = broker.where.queueOf({ to: "own-queue", queue: ownQueue });
+      const parts = presence
+        .filter((other) => other.ownQueue === ownQueue)
+        .map((other) => toDestination(other.destination));
+      return { consumer: consumer.id, arn, destination: undefined, parts };
+    });
     queues.set(consumer, read);
     return read;
   };
@@ -157,14 +157,10 @@ export function createSimulatedClient(
     return consumer.id;
   };
 
-  const receiveOne = async (
-    consumer: string,
-    arn: string,
-    destination: Destination | undefined,
-  ): Promise<boolean> => {
+  const receiveOne = async ({ consumer, arn, destination, parts }: ReadQueue): Promise<boolean> => {
     const behaviour = behaviours.get(consumer) ?? autoAcknowledge;
     if ((busyUntil.get(consumer) ?? 0) > cloud.now()) return false;
-    if (await standby.isPaused(arn, destination)) return false;
+    if (await standby.isPaused(arn, parts)) return false;
     if (
       !behaviour.acks &&
       inFlight.filter((entry) => entry.consumer === consumer).length >= behaviour.atMost
@@ -336,13 +332,12 @@ export function createSimulatedClient(
       const hasSentReceipts = await standby.sendDueReceipts();
       if (!reading) return hasSentReceipts;
       const taken = [hasSentReceipts];
-      for (const { consumer, arn, destination } of consumers.flatMap(listQueues))
-        taken.push(await receiveOne(consumer, arn, destination));
+      for (const queue of consumers.flatMap(listQueues)) taken.push(await receiveOne(queue));
       if (temporaryCount > 0) {
         const stored = await broker.stateStore.read("connection", "", connection);
         const queue = getInboxName(connection, stored?.value.inboxGeneration);
-        const inbox = broker.where.queueOf({ to: "own-queue", queue });
-        taken.push(await receiveOne("inbox", inbox.arn, undefined));
+        const { arn } = broker.where.queueOf({ to: "own-queue", queue });
+        taken.push(await receiveOne({ consumer: "inbox", arn, destination: undefined, parts: [] }));
       }
       return taken.includes(true);
     },
