@@ -45,13 +45,15 @@ function wasReported({ earlier }: Overtake, { history, orderRisks }: Outcome): b
 }
 
 function checkMessage(message: MessageHistory, outcome: Outcome): readonly string[] {
-  const { deliveries, replays, releases, isProtected, origin, id, body } = message;
+  const { deliveries, replays, releases, crashes, isProtected, origin, id, body } = message;
   const mayBeLost = !isProtected && origin === outcome.lost;
   const checks = {
     "was lost": deliveries.length === 0 && !mayBeLost,
     "was duplicated": deliveries.length > 1 + countPermittedRepeats(message, outcome),
     "was replayed after its receipt": replays.some((replay) => hadReceipt(replay, outcome)),
-    "was released after its receipt": releases.some((release) => hadReceipt(release, outcome)),
+    // The retry of a crashed send can be parked after the promotion has read the receipts.
+    "was released after its receipt":
+      crashes === 0 && releases.some((release) => hadReceipt(release, outcome)),
     "got no timely receipt": deliveries.some((delivery) => lacksReceipt(delivery, outcome)),
     "was delivered at a demoted broker": deliveries.some(
       ({ demotedForMs = 0 }) => demotedForMs > clientDelayMs,
