@@ -54,6 +54,8 @@ export interface Replay {
   readonly to: string;
   readonly at: number;
   readonly stay: string;
+  /** The message's path at the primary. */
+  readonly brokerPath: readonly string[];
   /** The order of all replays. */
   readonly index: number;
   readonly isLate: boolean;
@@ -143,11 +145,12 @@ export function recordHistory(net: SimulatedNetwork) {
       const [from, to] = [brokerPath.at(-1), brokerPath.at(-2)];
       if (!recovery || !from || !to) continue;
       const parked = nameStay(to, { ...message, brokerPath: brokerPath.slice(0, -2) });
-      const stay = nameStay(from, { ...message, brokerPath: brokerPath.slice(0, -1) });
+      const atPrimary = { ...message, brokerPath: brokerPath.slice(0, -1) };
+      const stay = nameStay(from, atPrimary);
       const isKnown = [...history.replays, ...history.releases].some((each) => each.stay === stay);
       const hasReturned = history.crossings.some((each) => each.stay === stay && each.to === to);
       if (history.parkedStays.includes(parked) && !isKnown && !hasReturned)
-        history.releases.push(describeReplay(from, to, stay, message));
+        history.releases.push(describeReplay(from, to, stay, atPrimary));
     }
   }
 
@@ -156,6 +159,7 @@ export function recordHistory(net: SimulatedNetwork) {
       from,
       to,
       stay,
+      brokerPath: message.brokerPath,
       at: net.now(),
       index: ++replayCount,
       isLate: message.recovery === "late",

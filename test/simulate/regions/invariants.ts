@@ -123,10 +123,16 @@ function listFirstDeliveries(
   return messages.flatMap(({ body, group, replays: [replay], deliveries: [delivery] }) => {
     if (!group || !delivery) return [];
     if (!wasForced) return [{ body, sequence: group, index: delivery.index }];
-    return replay && !replay.isLate && delivery.message.recovery === "promoted"
+    return replay && !replay.isLate && isFromReplay(delivery, replay)
       ? [{ body, sequence: nameSequence(group, replay), index: delivery.index }]
       : [];
   });
+}
+
+/** The primary's own copy can be marked too, by an earlier promotion. Only the path differs. */
+function isFromReplay({ message }: Delivery, { brokerPath, from }: Replay): boolean {
+  const hasPassedPrimary = [...brokerPath, from].every((id, at) => message.brokerPath[at] === id);
+  return message.recovery === "promoted" && hasPassedPrimary;
 }
 
 function nameSequence(group: string, { from, requestedAt }: Replay): string {
