@@ -109,6 +109,21 @@ export function mixesBacklog(
   return isEarlier !== isBacklogReserved(running, now);
 }
 
+/**
+ * Whether a new message's late send goes ahead of the backlog, which can have its group's earlier
+ * messages. As a stage, the backlog would leave peers' messages in the inbound queues, and a
+ * handover that waits for those queues could not end.
+ */
+export function passesBacklog(
+  running: Handover,
+  { route, source }: { readonly route: FormerRoute; readonly source: FifoRoute | undefined },
+  now: number,
+): boolean {
+  if (source || route.to === "queue" || isBacklogReserved(running, now)) return false;
+  const listed = running.stages.flat();
+  return !listed.some((other) => other.to === "queue" || isSameRoute(other, route));
+}
+
 /** Forgets the routes' progress, because the change may add messages to them. */
 function restart(running: Handover | undefined, stages: Handover["stages"], now: number): Handover {
   const isHolding = running && now < running.holdsAtSourceUntil;

@@ -6,6 +6,7 @@ test.for([
   { seed: 900302, race: "a shared consumer could read a message that waits for a parked one" },
   { seed: 901130, race: "a replayed message is hidden after the peer has stopped replaying" },
   { seed: 910033, race: "a replay ends while later messages are hidden in the inbound queue" },
+  { seed: 62809, race: "a late send joins a handover while the backlog has earlier messages" },
 ])("no group is reordered without a report when $race", async ({ seed }) => {
   expect(findViolations(await runTakeoverScenario(seed))).toEqual([]);
 });

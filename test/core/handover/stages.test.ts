@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { planDuringHandover } from "../../../core/handover/hold.ts";
 import { replaceRoute } from "../../../core/handover/progress.ts";
-import { addLateRoute, startHandover } from "../../../core/handover/start.ts";
+import { addLateRoute, passesBacklog, startHandover } from "../../../core/handover/start.ts";
 import { brokerId, linkId } from "../../../core/ids.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
@@ -110,4 +110,16 @@ test("a replayed message does not wait in the backlog, which its group could lat
   const plan = (...path: string[]) =>
     planDuringHandover({ message: createMessage(...path) }, context).action;
   expect([plan("a"), plan("b", "c")]).toEqual(["hold", "retry"]);
+});
+
+test.for([
+  { when: "the handover lists other routes", passes: true },
+  { when: "its message has returned", source: second, passes: false },
+  { when: "its route is still listed", stages: [[first]], passes: false },
+  { when: "the backlog is an earlier stage", stages: [[second], [backlog]], passes: false },
+  { when: "the backlog is reserved", reservesBacklog: true as const, passes: false },
+])("a late send passes the backlog if $when: $passes", ({ source, passes, ...fields }) => {
+  const times = { changedAt: 0, checkAt: 0, holdsAtSourceUntil: 1 };
+  const running = { stages: [[second]], ...times, ...fields };
+  expect(passesBacklog(running, { route: first, source }, 0)).toBe(passes);
 });

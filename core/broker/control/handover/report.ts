@@ -68,6 +68,18 @@ export function reportMixedBacklog(
   return reportOrderAtRisk(ports, view, { to: "queue" }, cause, now);
 }
 
+export function reportPassedBacklog(
+  ports: ReportPorts,
+  view: ReportedView,
+  route: FifoRoute,
+  now: number,
+): Promise<void> {
+  const cause =
+    "After a failure, dispatch repeated a send to a former consumer during a handover, while " +
+    "the backlog may have had earlier messages";
+  return reportOrderAtRisk(ports, view, route, cause, now);
+}
+
 export function reportLateDrain(
   ports: ReportPorts,
   view: ReportedView,

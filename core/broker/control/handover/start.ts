@@ -9,6 +9,7 @@ import { hasSharedConsumers } from "../../../handover/routes.ts";
 import {
   addLateRoute,
   mixesBacklog,
+  passesBacklog,
   startHandover,
   startLateHandover,
 } from "../../../handover/start.ts";
@@ -36,6 +37,7 @@ import {
   reportLateDrain,
   reportMixedBacklog,
   reportParkedBeforeReturns,
+  reportPassedBacklog,
 } from "./report.ts";
 
 type LateSend = Extract<ControlEvent, { event: "late-send" }>;
@@ -172,6 +174,8 @@ async function waitForLateRoute(
   const { handover } = view;
   if (!handover)
     return startLateHandover(view, { route, source }, await readIsBacklogEmpty(ports, view), now);
+  if (passesBacklog(handover, { route, source }, now) && !(await readIsBacklogEmpty(ports, view)))
+    await reportPassedBacklog(ports, view, route, now);
   if (route.to !== "queue" || !mixesBacklog(handover, source, now))
     return addLateRoute(handover, route, source, now);
   await reportMixedBacklog(ports, view, now);
