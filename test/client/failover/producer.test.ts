@@ -84,7 +84,7 @@ test("close waits for a resend, which ignores later changes to the buffer", asyn
 });
 
 describe("a direct send whose response is lost", () => {
-  /** The direct queue stores the first message, but does not confirm it. */
+  /** The destination queue accepts the first direct send, but the client gets no response. */
   async function connectWithDirectRoutes() {
     const regions = createRegions();
     const queue = new FakeBroker();

@@ -199,7 +199,11 @@ async function checkAccountedFor(history: History): Promise<void> {
   expect(ids, `seed ${seed}: ids`).toEqual(delivered.map((body) => accepted.get(body)?.id));
 }
 
-/** A direct message has crossed no link, so it must follow any link to a consumer. */
+/**
+ * Checks that no directly sent message waits at a broker that has a consumer or links to one. Such
+ * a message has used no hop, so no hop limit can keep it there. It is recognised by its lack of a
+ * signature.
+ */
 function checkNoneStranded({ seed, network, links, liveConsumers }: History): void {
   for (const { from, to } of links) {
     if (!liveConsumers.some(({ broker }) => broker === from || broker === to)) continue;
