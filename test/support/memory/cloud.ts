@@ -1,3 +1,4 @@
+import type { DepthLag } from "./depth-lag.ts";
 import { createMemoryQueues, type MemoryQueues } from "./queues.ts";
 import { createMemoryTopics, type MemoryTopics, type TopicOptions } from "./topics.ts";
 
@@ -20,11 +21,12 @@ export function createMemoryCloud(
     subscriptionLagMs = 0,
     filterLagMs = 15 * 60_000,
     delivery = () => "arrives",
-  }: Partial<TopicOptions> = {},
+    ...depthLag
+  }: Partial<TopicOptions> & DepthLag = {},
 ): MemoryCloud {
   let ids = 0;
   const newId = () => `00000000-0000-4000-8000-${String(++ids).padStart(12, "0")}`;
-  const queues = createMemoryQueues(now, newId);
+  const queues = createMemoryQueues(now, newId, depthLag);
   return {
     queues,
     topics: createMemoryTopics(queues, now, newId, { subscriptionLagMs, filterLagMs, delivery }),

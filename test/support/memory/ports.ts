@@ -261,12 +261,14 @@ export function createMemoryPorts(
 
     depths: {
       messagesIn: async (queue) => {
-        const { visible, inFlight, delayed } = queues.depth(own.queueArn(queue)) ?? emptyDepth;
+        const { visible, inFlight, delayed } =
+          queues.approximateDepth(own.queueArn(queue)) ?? emptyDepth;
         return visible + inFlight + delayed;
       },
-      visible: async (queue) => queues.depth(getQueueArn(queue))?.visible ?? 0,
+      visible: async (queue) => queues.approximateDepth(getQueueArn(queue))?.visible ?? 0,
       read: async (queue) => {
-        const { visible, inFlight, delayed } = queues.depth(getQueueArn(queue)) ?? emptyDepth;
+        const { visible, inFlight, delayed } =
+          queues.approximateDepth(getQueueArn(queue)) ?? emptyDepth;
         return { visible, all: visible + inFlight + delayed };
       },
     },

@@ -3,6 +3,7 @@ import type { WireMessage } from "../../../core/message/message.ts";
 import { toWireMessage } from "../../../core/message/wire/transport-fields.ts";
 import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import type { FifoOrdering } from "../../../core/ports/send.ts";
+import { type CountedMessage, createDepthHistory, type DepthLag } from "./depth-lag.ts";
 import { createDeduplicator, listReceivable, validateSend } from "./fifo.ts";
 
 /** `visibleAt` is in the future while the message is delayed or in flight. */
@@ -53,7 +54,11 @@ export interface MemoryQueues {
   changeVisibility(arn: string, receipt: string, seconds: number): void;
   /** Adds a visible duplicate of a received message, with the same message id. */
   twin(arn: string, receipt: string): void;
+  /** The exact counts, for a test's own checks. */
   depth(arn: string): Depth | undefined;
+  /** The counts that the product reads, which are up to `depthLagMs` old. */
+  approximateDepth(arn: string): Depth | undefined;
+  readonly depthLagMs: number;
   /** Bodies and attributes, oldest first, without receiving. */
   peek(arn: string): readonly WireMessage[];
   /** When a delayed or in-flight message next becomes visible. */
@@ -65,10 +70,15 @@ export function toSequenceNumber(id: string): string {
   return id.slice(-12).padStart(20, "1");
 }
 
-export function createMemoryQueues(now: () => number, newId: () => string): MemoryQueues {
+export function createMemoryQueues(
+  now: () => number,
+  newId: () => string,
+  lag: DepthLag = {},
+): MemoryQueues {
   const queues = new Map<string, StoredMessage[]>();
   const deduplicate = createDeduplicator(now);
   const blocked = new Set<string>();
+  const history = createDepthHistory(now, lag);
   let receipts = 0;
   /** Drops the messages that are past retention and returns the rest. */
   const getMessages = (arn: string): StoredMessage[] | undefined => {
@@ -79,6 +89,7 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
     queues.set(arn, retained);
     return retained;
   };
+  const recordDepth = (arn: string): void => history.record(arn, queues.get(arn) ?? []);
   const findByReceipt = (arn: string, receipt: string) =>
     getMessages(arn)?.find((message) => message.receipt === receipt);
 
@@ -104,6 +115,7 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
     delete: (arn) => {
       queues.delete(arn);
       blocked.delete(arn);
+      history.forget(arn);
     },
     blocked,
     exists: (arn) => queues.has(arn),
@@ -123,23 +135,22 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
         receiveCount: 0,
         ...options,
       };
+      recordDepth(arn);
       queues.get(arn)?.push(message);
       return id;
     },
 
     receive: (arn, max, visibilityMs) => {
       const messages = getMessages(arn);
-      return (
-        messages &&
-        listReceivable(messages, now())
-          .slice(0, max)
-          .map((message) => receiveOne(message, visibilityMs))
-      );
+      const batch = messages && listReceivable(messages, now()).slice(0, max);
+      if (batch?.length) recordDepth(arn);
+      return batch?.map((message) => receiveOne(message, visibilityMs));
     },
 
     remove: (arn, receipt) => {
       const target = findByReceipt(arn, receipt);
       const isExpired = target && isFifoName(arn) && target.visibleAt <= now();
+      recordDepth(arn);
       if (target && !isExpired)
         queues.set(
           arn,
@@ -149,21 +160,28 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
 
     changeVisibility: (arn, receipt, seconds) => {
       const message = findByReceipt(arn, receipt);
+      recordDepth(arn);
       if (message) message.visibleAt = now() + seconds * 1000;
     },
 
     twin: (arn, receipt) => {
       const message = findByReceipt(arn, receipt);
+      recordDepth(arn);
       if (message) queues.get(arn)?.push({ ...message, visibleAt: now(), receipt: "" });
     },
 
     depth: (arn) => {
       const all = getMessages(arn);
-      if (!all) return undefined;
-      const hidden = all.filter((message) => message.visibleAt > now());
-      const delayed = hidden.filter((message) => message.receiveCount === 0).length;
-      return { visible: all.length - hidden.length, inFlight: hidden.length - delayed, delayed };
+      return all && countMessages(all, now());
     },
+
+    approximateDepth: (arn) => {
+      const all = getMessages(arn);
+      if (!all) return undefined;
+      const { messages, time } = history.read(arn, all);
+      return countMessages(messages, time);
+    },
+    depthLagMs: lag.depthLagMs ?? 0,
 
     peek: (arn) => (getMessages(arn) ?? []).map(toWireMessage),
 
@@ -177,4 +195,10 @@ export function createMemoryQueues(now: () => number, newId: () => string): Memo
       return Number.isFinite(next) ? next : undefined;
     },
   };
+}
+
+function countMessages(all: readonly CountedMessage[], time: number): Depth {
+  const hidden = all.filter((message) => message.visibleAt > time);
+  const delayed = hidden.filter((message) => message.receiveCount === 0).length;
+  return { visible: all.length - hidden.length, inFlight: hidden.length - delayed, delayed };
 }

@@ -18,6 +18,7 @@ import type { WireMessage } from "../../../core/message/message.ts";
 import type { OutgoingEvent } from "../../../core/ports/control.ts";
 import type { FifoOrdering } from "../../../core/ports/send.ts";
 import { createMemoryCloud } from "../memory/cloud.ts";
+import type { DepthLag } from "../memory/depth-lag.ts";
 import { createMemoryJournalSender } from "../memory/journal.ts";
 import { createMemoryPeerDemand, type InspectableStateStore } from "../memory/state-store.ts";
 import { createSimulatedBroker, type SimulatedBroker } from "./broker.ts";
@@ -42,7 +43,7 @@ export type ProducedFields = Omit<ProducerMessage, "destination" | "body">;
 const minuteMs = 60_000;
 const startTime = Date.UTC(2026, 0, 1);
 
-export interface SimulationOptions {
+export interface SimulationOptions extends DepthLag {
   /** Brokers whose stack isn't deployed at the start. */
   readonly absent?: readonly string[];
   /** Outcomes applied in rotation to the events sent to peers, until `calm` is called. */
@@ -84,6 +85,7 @@ export async function simulate(
     conditionsAffectSns = false,
     sharesFifoFeed = false,
     maxStepsAtOnce = Number.POSITIVE_INFINITY,
+    ...depthLag
   }: SimulationOptions = {},
 ) {
   let now = startTime;
@@ -127,6 +129,7 @@ export async function simulate(
       disturbance.getEventOutcome(from, event),
   };
   const cloud = createMemoryCloud(() => now, {
+    ...depthLag,
     subscriptionLagMs,
     ...(conditionsAffectSns && { delivery: snsWithConditions(conditions) }),
   });

@@ -45,7 +45,7 @@ export function createSimulatedStandby(
     targets,
     objects: state.objects,
     queues: createOwnQueues(cloud, own),
-    depthLagMs: 0,
+    depthLagMs: cloud.queues.depthLagMs,
     clock: cloud.now,
     newId: state.newId,
     hasTimeLeft: () => true,
@@ -117,7 +117,7 @@ function createOwnQueues({ queues }: MemoryCloud, own: Addresses): OwnQueues {
           : { status: "accepted" };
       }),
     async count(queue) {
-      const { visible = 0, inFlight = 0 } = queues.depth(own.queueArn(queue)) ?? {};
+      const { visible = 0, inFlight = 0 } = queues.approximateDepth(own.queueArn(queue)) ?? {};
       return visible + inFlight;
     },
   };

@@ -16,6 +16,7 @@ import { createResources } from "../../../local/template/create-resources.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import type { SdkCall } from "../iam/requests.ts";
 import { createMemoryCloud } from "../memory/cloud.ts";
+import type { DepthLag } from "../memory/depth-lag.ts";
 import { createBucketOperations } from "./buckets.ts";
 import { createMessagingOperations } from "./messaging.ts";
 import { createTableOperations, type Input } from "./tables.ts";
@@ -49,6 +50,7 @@ export async function deployVirtually(
   stacks: readonly Stack[],
   observe: (call: Call) => void,
   amqpHost?: AmqpHost,
+  depthLag?: DepthLag,
 ) {
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"], now: Date.UTC(2026, 0, 1) });
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -57,7 +59,7 @@ export async function deployVirtually(
     vi.unstubAllEnvs();
     vi.restoreAllMocks();
   });
-  const cloud = createMemoryCloud(() => Date.now());
+  const cloud = createMemoryCloud(() => Date.now(), depthLag);
   const { sqs, sns, receive } = createMessagingOperations(cloud);
   const parameters = new Map<string, string>();
   const definitions = new Map<string, FunctionDefinition>();

@@ -56,7 +56,7 @@ export function createMessagingOperations({ queues, topics }: MemoryCloud) {
       Object.assign(findQueue(input, region).Attributes, input.Attributes),
     GetQueueAttributes(input: Input, region: string) {
       const { arn, Attributes } = findQueue(input, region);
-      const depth = queues.depth(arn);
+      const depth = queues.approximateDepth(arn);
       return {
         Attributes: {
           ...Attributes,
