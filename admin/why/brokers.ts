@@ -5,9 +5,7 @@ import { isFifo } from "../../core/destination/fifo.ts";
 import { findRules, mayWithhold } from "../../core/destination/virtual.ts";
 import { createBlocker, createNote, type FlowCause } from "../../core/explain/cause.ts";
 import type { FlowQuestion } from "../../core/explain/facts.ts";
-import { describeRoute } from "../../core/handover/routes.ts";
 import type { BrokerId } from "../../core/ids.ts";
-import { findLinkName } from "../../core/link/name.ts";
 import { findExclusiveOwner } from "../../core/ownership/exclusive.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { groupByPriority } from "../../core/routing/ranking.ts";
@@ -89,42 +87,6 @@ export function explainOrderFaults({ brokers }: FlowQuestion, broker: BrokerId):
       ["status", "--broker", broker],
     ),
   );
-}
-
-/** Reports a FIFO queue whose new messages wait for earlier ones. The wait ends by itself. */
-export function explainHandover(question: FlowQuestion, broker: BrokerId): FlowCause[] {
-  const { brokers, message, connectors } = question;
-  const view = brokers.get(broker)?.view;
-  // Without a consumer, that is the cause.
-  if (!view?.handover || view.candidates.length === 0) return [];
-  const key = toDestinationKey(message.destination);
-  const former = view.handover.stages.flat();
-  const routes = former.map((route) => {
-    const name =
-      route.to === "link"
-        ? `link ${findLinkName(route.link, connectors)}`
-        : describeRoute(route, key);
-    return route.remaining ? `${name} (${route.remaining} left)` : name;
-  });
-  // After a forced promotion, no handover waits for the link.
-  const demoted = connectors.find(
-    ({ link, to }) =>
-      former.some((route) => route.to === "link" && route.link === link) &&
-      brokers.get(to)?.view?.demotion?.to === broker,
-  )?.to;
-  const cause = demoted
-    ? `The planned promotion from ${demoted} to ${broker} pauses ${key}. To keep its order`
-    : `The consumers of ${key} have changed. To keep their order`;
-  return [
-    createNote(
-      "handover",
-      broker,
-      `${cause}, broker ${broker} holds new ` +
-        `messages until earlier ones have left ${routes.join(" and ")}.`,
-      "Wait, or check the former consumer if the number does not fall.",
-      ["status", "--broker", broker],
-    ),
-  ];
 }
 
 /** Reports other consumers of a queue that the sending broker prefers to this link. */

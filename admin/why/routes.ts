@@ -1,3 +1,4 @@
+import { explainHandover } from "../../core/broker/handover/explain.ts";
 import { getConnectorFilter } from "../../core/config/connector-filter.ts";
 import {
   countBlockers,
@@ -22,7 +23,6 @@ import type { FlowExplanation, FlowRoute } from "../types/why.ts";
 import {
   explainBroker,
   explainFailingSends,
-  explainHandover,
   explainOrderFaults,
   explainPendingRoute,
   explainRanking,

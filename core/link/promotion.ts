@@ -72,3 +72,12 @@ export function getPeer({ from, to }: Promotion, self: BrokerId): BrokerId {
 export function isReplaying({ replayingUntil = 0 }: Promotion, now: number): boolean {
   return now < replayingUntil;
 }
+
+/** How long control waits for one stage of a forced promotion. */
+const maxStageWaitMs = 600_000;
+
+/** When control gives up on the current stage of a forced promotion, and new messages go on. */
+export function getStageDeadline({ progress, replayingUntil = 0 }: Promotion): number {
+  const { stage, since = 0 } = progress ?? {};
+  return (stage === "releasing" ? Math.max(since, replayingUntil) : since) + maxStageWaitMs;
+}

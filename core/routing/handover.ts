@@ -1,12 +1,8 @@
 import type { LinkId } from "../ids.ts";
 
 /*
- * A handover keeps a FIFO queue's groups in order while its consumers change. It has one rule: a
- * message does not take its new route while a former route may hold an earlier message.
- *
- * Control starts a handover in the write that changes the view's candidates, and ends it when the
- * former routes are empty. Dispatch applies the rule. The code for both is in `core/handover`.
- * docs/design/decisions/0022-fifo-handovers.md has the reasons.
+ * The stored state of a FIFO queue's handover, which is a field of its view. Routing does not use
+ * it. The code is in `core/broker/handover`.
  */
 
 /** Where a broker sends a FIFO queue's messages. `queue` is the destination's own SQS queue. */
@@ -49,38 +45,4 @@ export interface Handover {
   readonly peerBacklog?: { readonly scanFrom?: number } | undefined;
   /** When control next checks the former routes. */
   readonly checkAt: number;
-}
-
-/**
- * How long a handover waits for a route that makes no progress, and how long it keeps messages in
- * an ingress or inbound queue. Other destinations share those queues.
- */
-export const maxHandoverWaitMs = 600_000;
-
-export function getRouteKey(route: FifoRoute): string {
-  if (route.to === "link") return `link|${route.link}`;
-  return route.to === "private" ? `private|${route.queue}` : "queue";
-}
-
-export function isSameRoute(a: FifoRoute, b: FifoRoute): boolean {
-  return getRouteKey(a) === getRouteKey(b);
-}
-
-export function hasFormerRoute({ stages }: Pick<Handover, "stages">, to: FifoRoute["to"]): boolean {
-  return stages.flat().some((route) => route.to === to);
-}
-
-/** Returns the stage that has the route, or else the number of stages. */
-export function findStage(
-  { stages }: Pick<Handover, "stages">,
-  route: FifoRoute | undefined,
-): number {
-  const index = stages.findIndex((stage) =>
-    stage.some((other) => route && isSameRoute(other, route)),
-  );
-  return index === -1 ? stages.length : index;
-}
-
-export function hasReplays({ stages }: Pick<Handover, "stages">): boolean {
-  return stages.flat().some((route) => route.hasReplays);
 }

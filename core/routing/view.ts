@@ -124,3 +124,8 @@ export interface DestinationView {
   /** When the view last changed (epoch ms). A change takes effect once cached copies expire. */
   readonly changedAt: number;
 }
+
+/** Whether local consumers read the destination's own SQS queue, which also holds its backlog. */
+export function hasSharedConsumers(candidates: readonly Candidate[]): boolean {
+  return candidates.some(({ to }) => to === "consumers");
+}

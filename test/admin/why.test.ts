@@ -4,7 +4,7 @@ import { readFaults } from "../../admin/status/faults.ts";
 import { findProblems } from "../../admin/status/problems.ts";
 import type { FlowCauseCode, FlowExplanation, WhyRequest } from "../../admin/types/why.ts";
 import { explainLiveFlow, explainPlannedFlow } from "../../admin/why/why.ts";
-import { reportEarlyReaders } from "../../core/broker/control/handover/report.ts";
+import { reportEarlyReaders } from "../../core/broker/handover/control/report.ts";
 import { connectionRows, readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";

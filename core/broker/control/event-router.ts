@@ -1,5 +1,7 @@
 import type { BrokerRecord } from "../../model/records.ts";
 import { getBacklogCounterName } from "../backlog/queues.ts";
+import { checkHandover, handleHandoverCount } from "../handover/control/check.ts";
+import { recordLateSend } from "../handover/control/start.ts";
 import { enableSchedule } from "../schedule/release.ts";
 import { findRefusal, type SentEvent } from "../trust/authorize.ts";
 import { applyConnection, expireConnection } from "./clients/connections.ts";
@@ -8,8 +10,6 @@ import { handlePrivateQueueDrained } from "./clients/queues.ts";
 import { recordDemandAck } from "./demand/acks.ts";
 import { handleDemandHint, syncPeerDemand } from "./demand/sync.ts";
 import { recordDrainResult } from "./drain/results.ts";
-import { checkHandover, handleHandoverCount } from "./handover/check.ts";
-import { recordLateSend } from "./handover/start.ts";
 import { handleLinkFailure } from "./links/breakers.ts";
 import { applyLinkCommand } from "./links/commands.ts";
 import { handleHello, handleProbeReply, probeLink } from "./links/handshake.ts";

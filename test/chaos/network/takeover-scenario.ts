@@ -1,5 +1,5 @@
 import { faultRows, viewRows } from "../../../core/broker/state/rows.ts";
-import { hasSharedConsumers } from "../../../core/handover/routes.ts";
+import { hasSharedConsumers } from "../../../core/routing/view.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";

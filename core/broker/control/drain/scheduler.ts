@@ -1,6 +1,5 @@
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { maxSqsDelaySeconds } from "../../../delivery/back-off.ts";
-import { holdsBacklog } from "../../../handover/hold.ts";
 import { listOpenBreakers } from "../../../link/breaker.ts";
 import type { DrainRequest } from "../../../model/events.ts";
 import type { DrainRecord } from "../../../model/records.ts";
@@ -18,6 +17,7 @@ import {
   hasBacklog,
   isFifoBacklog,
 } from "../../backlog/queues.ts";
+import { holdsBacklog } from "../../handover/backlog.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import { drainRows, readBrokerRecord, viewRows } from "../../state/rows.ts";
 

@@ -12,6 +12,7 @@ import { findOrphanedQueues, getConnectionPhase } from "../../../presence/connec
 import type { ConnectionRecord } from "../../../presence/presence.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 import { createBacklogCheck } from "../../backlog/check-events.ts";
+import { listDueHandoverChecks } from "../../handover/control/start.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import { maintainSchedule, type SchedulePorts } from "../../schedule/release.ts";
 import { getSetAsideQueue } from "../../set-aside/targets.ts";
@@ -24,7 +25,6 @@ import {
 } from "../../state/rows.ts";
 import { listDurableQueues } from "../clients/durables.ts";
 import { discoverLambdaConsumers, type LambdaDiscoveryPorts } from "../clients/lambda-consumers.ts";
-import { listDueHandoverChecks } from "../handover/start.ts";
 import { listPromotionEvents } from "../promotion/events.ts";
 import { listInactivityChecks } from "../reconcile/inactive.ts";
 import { acquireLeaseIfExpired } from "../shared/lease.ts";

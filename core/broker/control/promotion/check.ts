@@ -1,18 +1,18 @@
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { getStageDeadline } from "../../../handover/promotion.ts";
-import { hasSharedConsumers } from "../../../handover/routes.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { findDemotion } from "../../../link/demotion.ts";
 import {
   findPromotionBetween,
+  getStageDeadline,
   isForced,
   isReplaying,
   type Promotion,
 } from "../../../link/promotion.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
 import {
   getBacklogCounterName,
   getBacklogKey,

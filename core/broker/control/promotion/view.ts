@@ -1,12 +1,10 @@
 import type { DemandGroup } from "../../../demand/demand.ts";
 import type { LinkSource } from "../../../demand/link-demand.ts";
 import { isPattern } from "../../../destination/filter.ts";
-import { withoutFailedLinks } from "../../../handover/promotion.ts";
 import { canCarryPromotion, findDemotion, listTakeovers } from "../../../link/demotion.ts";
 import type { Promotion } from "../../../link/promotion.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
-import type { ViewContent } from "../shared/views.ts";
 
 export function findOwnDemotion(snapshot: DestinationSnapshot): Promotion | undefined {
   const { config, destination } = snapshot;
@@ -46,22 +44,4 @@ export function withoutDemotedDemand(
     return { connector, groups: [], isStatic: false };
   const isCutOff = ({ path }: DemandGroup): boolean => path.some((id) => demoted.includes(id));
   return { ...source, groups: groups.filter((group) => !isCutOff(group)) };
-}
-
-/**
- * Adapts a FIFO handover to this broker's takeovers. It does not wait for a failed primary, whose
- * messages a replay brings instead. Its backlog can get a demoted broker's messages.
- */
-export function applyTakeoversToHandover(
-  snapshot: DestinationSnapshot,
-  view: ViewContent,
-): ViewContent {
-  const { handover: running, ...rest } = view;
-  const { destination, candidates } = view;
-  const handover = running && withoutFailedLinks(running, snapshot, destination);
-  if (!handover) return rest;
-  // `findHandoverFor` lets those messages in. Their broker's counts must then include the backlog.
-  const admitsPeer = candidates.length === 0 && listTakeovers(snapshot, destination).length > 0;
-  if (!admitsPeer || handover.peerBacklog) return { ...rest, handover };
-  return { ...rest, handover: { ...handover, peerBacklog: {} } };
 }

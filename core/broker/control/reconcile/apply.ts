@@ -6,13 +6,12 @@ import type { BrokerRecord, SubscriptionRecord } from "../../../model/records.ts
 import { resolvePolicy } from "../../../policy/policy.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
 import type { Stored } from "../../../ports/state.ts";
+import { listDueHandoverChecks, withHandover } from "../../handover/control/start.ts";
 import { destinationRows, subscriptionRows } from "../../state/rows.ts";
 import { adviseOfDestination } from "../advisories/report.ts";
 import { syncAdvisorySubscribers } from "../advisories/subscribers.ts";
 import { type DemandChange, publishDemand } from "../demand/publish.ts";
 import { requestDrainIfNeeded } from "../drain/scheduler.ts";
-import { listDueHandoverChecks, withHandover } from "../handover/start.ts";
-import { applyTakeoversToHandover } from "../promotion/view.ts";
 import { type DestinationSnapshot, readSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import { type ViewContent, writeView } from "../shared/views.ts";
@@ -182,8 +181,7 @@ async function applyRouting(
 
   const { missingQueues, errors } = await createPrivateQueues(ports.resources, snapshot, desired);
   const built = buildView(snapshot, desired, missingQueues);
-  const handedOver = built && (await withHandover(ports, snapshot, built, currentTime()));
-  const view = handedOver && applyTakeoversToHandover(snapshot, handedOver);
+  const view = built && (await withHandover(ports, snapshot, built, currentTime()));
   const storedView = await writeView(stateStore, key, snapshot.view, view, currentTime());
   if (view) await drainFormerOwners(ports, snapshot, view.candidates, now);
   if (view?.handover)

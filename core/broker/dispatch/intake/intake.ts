@@ -14,6 +14,7 @@ import type { BodyStore } from "../../../ports/bodies.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Subscriptions } from "../../../ports/subscriptions.ts";
 import { getPlanLink } from "../../../routing/plan.ts";
+import { reportOrderRisks } from "../../handover/dispatch/order-risks.ts";
 import { findSetAsideEntry } from "../../set-aside/targets.ts";
 import {
   applyFetchedBody,
@@ -51,7 +52,6 @@ import { finishCopies, noteArrivals, startUnlessEntriesFollow } from "../standby
 import { createCollector } from "../standby/collector.ts";
 import type { JournalWritePorts } from "../standby/ports.ts";
 import { mergeRepeatedSends } from "../standby/repeats.ts";
-import { reportOrderRisks } from "./order-risks.ts";
 import {
   type RecordOutcome,
   retryBehindGroup,

@@ -24,8 +24,8 @@ export type RecordOutcome = Disposition & {
   readonly unpacked?: readonly RecordOutcome[];
 };
 
-/** A handover is no failure, and its messages should move soon after it ends. */
-const maxHandoverRetrySeconds = 10;
+/** Waiting for earlier messages is no failure, so a message should move soon after it ends. */
+const maxWaitRetrySeconds = 10;
 /**
  * A promotion's replay has no time limit, and SQS dead-letters a record after 300 receives. After
  * this many, each retry takes a second longer, so that the rest last for eight hours.
@@ -132,10 +132,10 @@ function getRetryDelaySeconds(
   const { plan, message } = result;
   if (plan.action !== "retry") return undefined;
   const seconds = getDispatchBackOffSeconds(receiveCount, isFifo(message.destination));
-  if (plan.reason === "handover") return Math.min(seconds, maxHandoverRetrySeconds);
+  if (plan.reason === "handover") return Math.min(seconds, maxWaitRetrySeconds);
   if (plan.reason !== "behind-replay") return seconds;
   const extraSeconds = Math.max(0, receiveCount - quickReplayRetries);
-  return Math.min(seconds, maxHandoverRetrySeconds + extraSeconds);
+  return Math.min(seconds, maxWaitRetrySeconds + extraSeconds);
 }
 
 function copyDisposition(outcome: RecordOutcome | undefined): Disposition {

@@ -1,6 +1,5 @@
 import { isDeclaredOrCreatable } from "../../../config/auto-create.ts";
 import type { BrokerConfig } from "../../../config/broker-config.ts";
-import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { mapSelected } from "../../../delivery/map-selected.ts";
 import { splitComposite } from "../../../destination/composite.ts";
 import {
@@ -9,11 +8,6 @@ import {
   toDestinationKey,
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { findSourceRoute, planDuringHandover } from "../../../handover/hold.ts";
-import { isPaused } from "../../../handover/planned.ts";
-import { findHandoverFor } from "../../../handover/promotion.ts";
-import { isAheadOfView, withoutDetour } from "../../../handover/replay.ts";
-import { getPlanRoute, hasSharedConsumers } from "../../../handover/routes.ts";
 import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { Hash, Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -37,7 +31,13 @@ import {
 } from "../../../routing/route.ts";
 import { filterViewForMessage } from "../../../routing/selector-match.ts";
 import type { Candidate, DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
 import type { BacklogPorts } from "../../backlog/queues.ts";
+import {
+  attachGroupRoute,
+  type FifoPlanner,
+  planWithHandover,
+} from "../../handover/dispatch/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { balanceGroup, balanceLoad } from "./balance.ts";
@@ -46,7 +46,7 @@ import { type CapacityLookup, loadCapacity } from "./capacity.ts";
 import { attachDiagnosis } from "./diagnosis.ts";
 import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
-import { markArrivalIfLate, planBehindReplay } from "./promotion.ts";
+import { markArrivalIfLate } from "./promotion.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
 import { planTemporaryRoutes } from "./temporary.ts";
 
@@ -96,7 +96,10 @@ export async function planRoutes(
   const context = await loadContext(ports, messages, broker, now);
   const groupOwners = await loadGroupOwners(ports, context, messages);
   const planned = await planWithinLimits({ ...context, groupOwners }, messages);
-  return planned.map((entry) => attachDiagnosis(context, attachGroupRoute(context, entry)));
+  const fifoPlanner = createFifoPlanner(context);
+  return planned
+    .map((entry) => attachGroupRoute(context, fifoPlanner, entry))
+    .map((entry) => attachDiagnosis(context, entry));
 }
 
 /** Splits a message for a composite destination into one message per part. */
@@ -271,9 +274,7 @@ function routeQueueMessage(
 ): Route {
   const { message } = routable;
   if (isFifo(message.destination)) {
-    const policy = context.getPolicy(message.destination);
-    const routed = withoutDetour(routable, fullView, context.config.broker, policy);
-    const plan = planFifoMessage(context, { ...routable, message: routed }, fullView);
+    const plan = planWithHandover(context, createFifoPlanner(context), routable, fullView);
     return { route: "plan", plan };
   }
   const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
@@ -288,33 +289,26 @@ function routeQueueMessage(
   });
 }
 
+function createFifoPlanner(context: PlanningContext): FifoPlanner {
+  return {
+    plan: (routable, view, options) => planFifoMessage(context, routable, view, options),
+    planUnblocked: (routable, view) => planUnblockedFifoRoute(context, routable, view),
+  };
+}
+
+/** Keeps a FIFO queue's message behind its backlog, and behind its link's parked messages. */
 function planFifoMessage(
   context: PlanningContext,
   routable: RoutableMessage,
-  fullView: DestinationView,
-): Plan {
-  const { broker, config, hash, now } = context;
-  const behindReplay = planBehindReplay(broker, routable, fullView, now);
-  if (behindReplay) return behindReplay;
-  if (routable.sentAt !== undefined && isPaused(routable.message, fullView, now))
-    return { action: "retry", reason: "handover" };
-  const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
-  const { candidates } = fullView;
-  const handover = findHandoverFor(routable.message, fullView, broker);
-  const { inQueue, forLinks } = context.getBlockers(matchingView);
-  const planRoute = ({ skipsBacklog }: { readonly skipsBacklog: boolean }): Plan => {
-    const blockers = { inQueue: inQueue && !skipsBacklog, forLinks };
-    const plan = planFifoRoute(routable.message, matchingView, options, blockers, hash);
-    return hasSharedConsumers(candidates) ? parkBehindEarlier(plan) : plan;
-  };
-  const links = listOutgoingConnectors(config);
-  const planUnblocked = (): Plan => planUnblockedFifoRoute(context, routable, fullView);
-  if (isAheadOfView(routable, { handover, links, now, planUnblocked }))
-    return { action: "retry", reason: "handover" };
+  view: DestinationView,
   // A message that was read from the backlog must not wait behind that backlog.
-  if (!handover) return planRoute({ skipsBacklog: routable.arrivedAt !== undefined });
-  const policy = context.getPolicy(fullView.destination);
-  return planDuringHandover(routable, { handover, candidates, links, policy, now, planRoute });
+  { skipsBacklog } = { skipsBacklog: routable.arrivedAt !== undefined },
+): Plan {
+  const { matchingView, options } = prepareQueueRoute(context, routable, view);
+  const { inQueue, forLinks } = context.getBlockers(matchingView);
+  const blockers = { inQueue: inQueue && !skipsBacklog, forLinks };
+  const plan = planFifoRoute(routable.message, matchingView, options, blockers, context.hash);
+  return hasSharedConsumers(view.candidates) ? parkBehindEarlier(plan) : plan;
 }
 
 function planUnblockedFifoRoute(
@@ -326,23 +320,6 @@ function planUnblockedFifoRoute(
   const unlimited = { ...options, rateLimitedUntil: new Map() };
   const blockers = { inQueue: false, forLinks: new Map() };
   return planFifoRoute(routable.message, matchingView, unlimited, blockers, context.hash);
-}
-
-/** Notes where a FIFO queue's group goes now, or will go once nothing blocks it. */
-function attachGroupRoute(context: PlanningContext, planned: PlannedMessage): PlannedMessage {
-  const { message, plan } = planned;
-  if (message.destination.kind !== "queue" || !isFifo(message.destination)) return planned;
-  const view = context.views.get(toDestinationKey(message.destination));
-  if (!view) return planned;
-  const groupRoute = {
-    route: getPlanRoute(plan) ?? getPlanRoute(planUnblockedFifoRoute(context, planned, view)),
-    usesBacklog: plan.action === "hold" || getPlanRoute(plan)?.to === "queue",
-    isBacklogRead: hasSharedConsumers(view.candidates),
-    source: findSourceRoute(planned, listOutgoingConnectors(context.config)),
-    lateSends: view.lateSends ?? 0,
-    isInHandover: view.handover !== undefined,
-  };
-  return { ...planned, groupRoute };
 }
 
 /**

@@ -1,12 +1,16 @@
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
-import { getStageDeadline } from "../../../handover/promotion.ts";
-import { hasSharedConsumers } from "../../../handover/routes.ts";
 import { canCarryPromotion, findDemotion, listTakeovers } from "../../../link/demotion.ts";
-import { isForced, isReplaying, type Promotion } from "../../../link/promotion.ts";
+import {
+  getStageDeadline,
+  isForced,
+  isReplaying,
+  type Promotion,
+} from "../../../link/promotion.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { getPlanLink, type Plan } from "../../../routing/plan.ts";
 import type { DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
 import type { RoutableMessage } from "../shared/types.ts";
 
 /**

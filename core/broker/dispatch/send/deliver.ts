@@ -9,6 +9,7 @@ import type { EventSender } from "../../../ports/control.ts";
 import type { MessageSender } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
 import type { Plan } from "../../../routing/plan.ts";
+import { awaitLateSendHandovers, reportLateSends } from "../../handover/dispatch/late-send.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import { isSupersededByPromotion } from "../plan/promotion.ts";
 import type {
@@ -22,7 +23,6 @@ import { noteAccepted } from "../standby/stays.ts";
 import { BacklogCounterError, planBacklogChecks, recoverFromCounterError } from "./backlog.ts";
 import { chooseFallback, choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { type SendLog, sendToTargets } from "./fan-out.ts";
-import { awaitLateSendHandovers, reportLateSends } from "./late-send.ts";
 import { createSetAsideRedirect, type SetAsideRedirect } from "./set-aside.ts";
 
 export interface DeliveryPorts {

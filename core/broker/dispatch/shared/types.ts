@@ -1,7 +1,6 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import type { Delivery, DeliveryResult } from "../../../delivery/deliver.ts";
 import type { FlowCause } from "../../../explain/cause.ts";
-import type { GroupRoute } from "../../../handover/late-send.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { ConsumerReport } from "../../../message/dead-letter.ts";
 import type { Message } from "../../../message/message.ts";
@@ -9,6 +8,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
 import type { BacklogQueue, Plan, Subscriber } from "../../../routing/plan.ts";
+import type { GroupRoute } from "../../handover/dispatch/group-route.ts";
 
 /** A decoded message for one destination. A send to a composite produces one per part. */
 export interface RoutableMessage {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Message } from "../../../../core/message/message.ts";
 import { decide } from "../../../support/simulator/promotions.ts";
-import { listFaults } from "../fifo/handover-scene.ts";
+import { listFaults } from "../handover/scene.ts";
 import { createNetwork, orders, planned, second, send } from "./scene.ts";
 
 const prefetching = { prefetchSize: 5 };

@@ -7,7 +7,7 @@ import {
   type SimulatedNetwork,
 } from "../../../support/simulator/network.ts";
 import { decide } from "../../../support/simulator/promotions.ts";
-import { listFaults } from "../fifo/handover-scene.ts";
+import { listFaults } from "../handover/scene.ts";
 import {
   createNetwork,
   fail,

@@ -14,7 +14,7 @@ import {
   queue,
   second,
   shared,
-} from "./handover-scene.ts";
+} from "./scene.ts";
 
 const preferred = { ...exclusive, priority: 5 };
 const orderAtRisk = `cannot keep the order of ${queue}`;

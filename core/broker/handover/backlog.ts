@@ -1,12 +1,13 @@
-import type { BrokerConfig } from "../../../config/broker-config.ts";
-import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
-import { isExisting } from "../../../destination/existing.ts";
-import { isFifo } from "../../../destination/fifo.ts";
-import { listRoutesInUse } from "../../../handover/routes.ts";
-import { resolvePolicy } from "../../../policy/policy.ts";
-import type { StateStore } from "../../../ports/state.ts";
-import type { BacklogQueue } from "../../../routing/plan.ts";
-import { viewRows } from "../../state/rows.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { type DestinationKey, toDestination } from "../../destination/destination.ts";
+import { isExisting } from "../../destination/existing.ts";
+import { isFifo } from "../../destination/fifo.ts";
+import { resolvePolicy } from "../../policy/policy.ts";
+import type { StateStore } from "../../ports/state.ts";
+import type { BacklogQueue } from "../../routing/plan.ts";
+import { type DestinationView, hasSharedConsumers } from "../../routing/view.ts";
+import { viewRows } from "../state/rows.ts";
+import { listRoutesInUse } from "./rules/routes.ts";
 
 interface PrivateQueuePorts {
   readonly stateStore: StateStore;
@@ -37,4 +38,13 @@ export async function needsPrivateQueue(
   if (replayWhenNoConsumers || view.handover) return true;
   // Without replay, messages do not follow their consumer, so the queue is shared where possible.
   return (await ports.countMessages({ to: "queue", destination })) > 0;
+}
+
+/**
+ * Whether a handover keeps the backlog from moving, so that a drain would only use up receives.
+ * Consumers that read the queue finish its messages themselves.
+ */
+export function holdsBacklog({ handover, candidates }: DestinationView): boolean {
+  if (!handover) return false;
+  return hasSharedConsumers(candidates) || !handover.stages[0]?.some(({ to }) => to === "queue");
 }

@@ -1,19 +1,14 @@
-import { findOutgoingConnector } from "../config/outgoing-connectors.ts";
-import type { LinkId } from "../ids.ts";
-import type { TakeoverState } from "../link/demotion.ts";
-import { findPromotionBetween, type Promotion } from "../link/promotion.ts";
-import type { PolicyValues } from "../policy/policy.ts";
-import {
-  type FifoRoute,
-  type FormerRoute,
-  type Handover,
-  isSameRoute,
-  maxHandoverWaitMs,
-} from "../routing/handover.ts";
-import type { Candidate } from "../routing/view.ts";
+import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
+import type { LinkId } from "../../../ids.ts";
+import type { TakeoverState } from "../../../link/demotion.ts";
+import { findPromotionBetween, type Promotion } from "../../../link/promotion.ts";
+import type { PolicyValues } from "../../../policy/policy.ts";
+import type { FifoRoute, FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { Candidate } from "../../../routing/view.ts";
 import { listVacatedRoutes } from "./moves.ts";
 import { replaceRoute } from "./progress.ts";
 import { toFifoRoute } from "./routes.ts";
+import { isSameRoute, maxHandoverWaitMs } from "./stages.ts";
 import { addLateRoute } from "./start.ts";
 
 /*

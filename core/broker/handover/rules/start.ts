@@ -1,15 +1,7 @@
-import {
-  type FifoRoute,
-  type FormerRoute,
-  findStage,
-  type Handover,
-  hasFormerRoute,
-  hasReplays,
-  isSameRoute,
-  maxHandoverWaitMs,
-} from "../routing/handover.ts";
-import type { Candidate, DestinationView } from "../routing/view.ts";
-import { hasSharedConsumers } from "./routes.ts";
+import type { FifoRoute, FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { Candidate, DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
+import { findStage, hasFormerRoute, hasReplays, isSameRoute, maxHandoverWaitMs } from "./stages.ts";
 
 type PreviousView = Pick<DestinationView, "candidates" | "handover">;
 

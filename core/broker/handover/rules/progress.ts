@@ -1,5 +1,6 @@
-import { viewPropagationMs } from "../config/timing.ts";
-import { type FormerRoute, type Handover, isSameRoute } from "../routing/handover.ts";
+import { viewPropagationMs } from "../../../config/timing.ts";
+import type { FormerRoute, Handover } from "../../../routing/handover.ts";
+import { isSameRoute } from "./stages.ts";
 
 /** Lets dispatch finish the sends that it planned before the change. */
 const settleMs = 2 * viewPropagationMs;

@@ -1,7 +1,23 @@
 import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { isOnlyRoute } from "../../../handover/moves.ts";
-import { hasReader, isCircularWait, leadsToDemoted } from "../../../handover/planned.ts";
+import type { LinkId } from "../../../ids.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { resolvePolicy } from "../../../policy/policy.ts";
+import type { Stored } from "../../../ports/state.ts";
+import type { FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
+import { getBacklogCounterName, hasBacklog } from "../../backlog/queues.ts";
+import {
+  readDrainInputs,
+  requestDrainIfNeeded,
+  startDrain,
+  untrackedDrainOptions,
+} from "../../control/drain/scheduler.ts";
+import type { ControlPorts } from "../../control/shared/types.ts";
+import { viewRows } from "../../state/rows.ts";
+import { isOnlyRoute } from "../rules/moves.ts";
+import { hasReader, isCircularWait, leadsToDemoted } from "../rules/planned.ts";
 import {
   getNextCheckTime,
   getStalledMs,
@@ -11,30 +27,10 @@ import {
   replaceRoute,
   stalledAfterMs,
   withCount,
-} from "../../../handover/progress.ts";
-import { awaitsDemotion } from "../../../handover/promotion.ts";
-import { leadsToFormerlyDemoted, removeEmptyRoute } from "../../../handover/returns.ts";
-import { hasSharedConsumers } from "../../../handover/routes.ts";
-import type { LinkId } from "../../../ids.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
-import { resolvePolicy } from "../../../policy/policy.ts";
-import type { Stored } from "../../../ports/state.ts";
-import {
-  type FormerRoute,
-  type Handover,
-  hasFormerRoute,
-  maxHandoverWaitMs,
-} from "../../../routing/handover.ts";
-import type { DestinationView } from "../../../routing/view.ts";
-import { getBacklogCounterName, hasBacklog } from "../../backlog/queues.ts";
-import { viewRows } from "../../state/rows.ts";
-import {
-  readDrainInputs,
-  requestDrainIfNeeded,
-  startDrain,
-  untrackedDrainOptions,
-} from "../drain/scheduler.ts";
-import type { ControlPorts } from "../shared/types.ts";
+} from "../rules/progress.ts";
+import { awaitsDemotion } from "../rules/promotion.ts";
+import { leadsToFormerlyDemoted, removeEmptyRoute } from "../rules/returns.ts";
+import { hasFormerRoute, maxHandoverWaitMs } from "../rules/stages.ts";
 import {
   type CountEvent,
   canCountOver,

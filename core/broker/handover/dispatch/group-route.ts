@@ -1,7 +1,8 @@
-import type { DestinationKey } from "../destination/destination.ts";
-import { type FifoRoute, isSameRoute } from "../routing/handover.ts";
-import type { Plan } from "../routing/plan.ts";
-import { getPlanRoute, hasNoReceiver } from "./routes.ts";
+import type { DestinationKey } from "../../../destination/destination.ts";
+import type { FifoRoute } from "../../../routing/handover.ts";
+import type { Plan } from "../../../routing/plan.ts";
+import { getPlanRoute, hasNoReceiver } from "../rules/routes.ts";
+import { isSameRoute } from "../rules/stages.ts";
 
 /*
  * After a crash, dispatch repeats a send with the plan in the message's claim, minutes later. If the

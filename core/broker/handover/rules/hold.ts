@@ -1,22 +1,15 @@
-import type { NetworkConnector } from "../config/broker-config.ts";
-import type { LinkId } from "../ids.ts";
-import type { Message } from "../message/message.ts";
-import type { PolicyValues } from "../policy/policy.ts";
-import {
-  type FifoRoute,
-  type FormerRoute,
-  findStage,
-  type Handover,
-  hasFormerRoute,
-  hasReplays,
-  isSameRoute,
-  maxHandoverWaitMs,
-} from "../routing/handover.ts";
-import type { BacklogQueue, Plan } from "../routing/plan.ts";
-import type { Candidate, DestinationView } from "../routing/view.ts";
+import type { NetworkConnector } from "../../../config/broker-config.ts";
+import type { LinkId } from "../../../ids.ts";
+import type { Message } from "../../../message/message.ts";
+import type { PolicyValues } from "../../../policy/policy.ts";
+import type { FifoRoute, FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { BacklogQueue, Plan } from "../../../routing/plan.ts";
+import type { Candidate } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
 import { isOnlyRoute } from "./moves.ts";
 import { getStalledMs, stalledAfterMs } from "./progress.ts";
-import { getPlanRoute, hasNoReceiver, hasSharedConsumers } from "./routes.ts";
+import { getPlanRoute, hasNoReceiver } from "./routes.ts";
+import { findStage, hasFormerRoute, hasReplays, isSameRoute, maxHandoverWaitMs } from "./stages.ts";
 
 /** A message of a FIFO queue that is being handed over, and where it comes from. */
 export interface HandoverMessage {
@@ -75,15 +68,6 @@ export function planDuringHandover(routable: HandoverMessage, context: HandoverC
   // go ahead of the backlog.
   if (source?.to === "link") return stay;
   return mayWaitInBacklog(routable, plan, context) ? hold : stay;
-}
-
-/**
- * Whether a handover keeps the backlog from moving, so that a drain would only use up receives.
- * Consumers that read the queue finish its messages themselves.
- */
-export function holdsBacklog({ handover, candidates }: DestinationView): boolean {
-  if (!handover) return false;
-  return hasSharedConsumers(candidates) || !handover.stages[0]?.some(({ to }) => to === "queue");
 }
 
 /** For a replayed message, this is the link over which it last left this broker. */

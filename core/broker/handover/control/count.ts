@@ -5,26 +5,23 @@ import {
 } from "../../../config/outgoing-connectors.ts";
 import { getBrokerAddresses } from "../../../destination/addresses.ts";
 import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
-import { listReceivers } from "../../../handover/moves.ts";
-import { findPauseEnd } from "../../../handover/planned.ts";
-import { hasSharedConsumers, toFifoRoute } from "../../../handover/routes.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import type { Stored } from "../../../ports/state.ts";
-import {
-  type FifoRoute,
-  getRouteKey,
-  type Handover,
-  hasFormerRoute,
-} from "../../../routing/handover.ts";
+import type { FifoRoute, Handover } from "../../../routing/handover.ts";
 import { countHopsUsed, getHopLimit } from "../../../routing/hops.ts";
 import type { DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
 import { getFifoUndeliveredQueue } from "../../backlog/queues.ts";
+import type { ControlPorts } from "../../control/shared/types.ts";
 import { findSetAsideEntry, getSetAsideQueue } from "../../set-aside/targets.ts";
 import { viewRows } from "../../state/rows.ts";
-import type { ControlPorts } from "../shared/types.ts";
+import { listReceivers } from "../rules/moves.ts";
+import { findPauseEnd } from "../rules/planned.ts";
+import { toFifoRoute } from "../rules/routes.ts";
+import { getRouteKey, hasFormerRoute } from "../rules/stages.ts";
 
 /*
  * A count finds how many messages of a FIFO queue are still behind a link. One event visits each

@@ -1,11 +1,14 @@
-import { findOutgoingConnector, listOutgoingConnectors } from "../config/outgoing-connectors.ts";
-import type { Destination } from "../destination/destination.ts";
-import type { BrokerId, LinkId } from "../ids.ts";
-import { listTakeovers, type TakeoverState } from "../link/demotion.ts";
-import { isForced, type Promotion } from "../link/promotion.ts";
-import type { Message } from "../message/message.ts";
-import { type Handover, maxHandoverWaitMs } from "../routing/handover.ts";
-import type { DestinationView } from "../routing/view.ts";
+import {
+  findOutgoingConnector,
+  listOutgoingConnectors,
+} from "../../../config/outgoing-connectors.ts";
+import type { Destination } from "../../../destination/destination.ts";
+import type { BrokerId, LinkId } from "../../../ids.ts";
+import { listTakeovers, type TakeoverState } from "../../../link/demotion.ts";
+import { isForced } from "../../../link/promotion.ts";
+import type { Message } from "../../../message/message.ts";
+import type { Handover } from "../../../routing/handover.ts";
+import type { DestinationView } from "../../../routing/view.ts";
 
 /** Removes the links to primaries that this broker has taken over from by force. */
 export function withoutFailedLinks(
@@ -70,10 +73,4 @@ function withoutLinksTo(
     .map((stage) => stage.filter((route) => route.to !== "link" || !links.includes(route.link)))
     .filter((stage) => stage.length > 0);
   return stages.length > 0 ? { ...handover, stages } : undefined;
-}
-
-/** When control gives up on the current stage of a forced promotion, and new messages go on. */
-export function getStageDeadline({ progress, replayingUntil = 0 }: Promotion): number {
-  const { stage, since = 0 } = progress ?? {};
-  return (stage === "releasing" ? Math.max(since, replayingUntil) : since) + maxHandoverWaitMs;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { getLateSendCounterName } from "../../../../core/handover/late-send.ts";
+import { getLateSendCounterName } from "../../../../core/broker/handover/dispatch/group-route.ts";
 import { Crash } from "../../../support/simulator/disturbance.ts";
 import { bodies } from "../../../support/simulator/network.ts";
 import { chain, mesh, pair } from "../../../support/simulator/topologies.ts";
@@ -14,7 +14,7 @@ import {
   type Scene,
   second,
   shared,
-} from "./handover-scene.ts";
+} from "./scene.ts";
 
 const sent = bodies("g", 30);
 const places = [

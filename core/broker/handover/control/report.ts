@@ -1,10 +1,11 @@
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { describeRoute } from "../../../handover/routes.ts";
-import { type FifoRoute, type FormerRoute, getRouteKey } from "../../../routing/handover.ts";
+import type { FifoRoute, FormerRoute } from "../../../routing/handover.ts";
 import type { DestinationView } from "../../../routing/view.ts";
+import type { ControlPorts } from "../../control/shared/types.ts";
 import { clearFault, reportFault } from "../../health/faults.ts";
-import { reportOrderAtRisk } from "../../health/order.ts";
-import type { ControlPorts } from "../shared/types.ts";
+import { reportOrderAtRisk } from "../risks.ts";
+import { describeRoute } from "../rules/routes.ts";
+import { getRouteKey } from "../rules/stages.ts";
 
 type ReportPorts = Pick<ControlPorts, "stateStore">;
 type ReportedView = Pick<DestinationView, "destination">;

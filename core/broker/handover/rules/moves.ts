@@ -1,10 +1,11 @@
-import type { LinkId } from "../ids.ts";
-import { findExclusiveOwner } from "../ownership/exclusive.ts";
-import type { PolicyValues } from "../policy/policy.ts";
-import { type FifoRoute, getRouteKey, isSameRoute } from "../routing/handover.ts";
-import { groupByPriority } from "../routing/ranking.ts";
-import type { Candidate } from "../routing/view.ts";
+import type { LinkId } from "../../../ids.ts";
+import { findExclusiveOwner } from "../../../ownership/exclusive.ts";
+import type { PolicyValues } from "../../../policy/policy.ts";
+import type { FifoRoute } from "../../../routing/handover.ts";
+import { groupByPriority } from "../../../routing/ranking.ts";
+import type { Candidate } from "../../../routing/view.ts";
 import { toFifoRoute } from "./routes.ts";
+import { getRouteKey, isSameRoute } from "./stages.ts";
 
 /** Lists the routes that a group can leave when a FIFO queue's candidates change. */
 export function listVacatedRoutes(

@@ -1,14 +1,18 @@
 import { expect, test } from "vitest";
-import { toDestination } from "../../../core/destination/destination.ts";
-import { planDuringHandover } from "../../../core/handover/hold.ts";
-import { replaceRoute } from "../../../core/handover/progress.ts";
-import { addLateRoute, passesBacklog, startHandover } from "../../../core/handover/start.ts";
-import { brokerId, linkId } from "../../../core/ids.ts";
-import type { Message } from "../../../core/message/message.ts";
-import { resolvePolicy } from "../../../core/policy/policy.ts";
-import type { FifoRoute, Handover } from "../../../core/routing/handover.ts";
-import type { Plan } from "../../../core/routing/plan.ts";
-import type { Candidate } from "../../../core/routing/view.ts";
+import { planDuringHandover } from "../../../../core/broker/handover/rules/hold.ts";
+import { replaceRoute } from "../../../../core/broker/handover/rules/progress.ts";
+import {
+  addLateRoute,
+  passesBacklog,
+  startHandover,
+} from "../../../../core/broker/handover/rules/start.ts";
+import { toDestination } from "../../../../core/destination/destination.ts";
+import { brokerId, linkId } from "../../../../core/ids.ts";
+import type { Message } from "../../../../core/message/message.ts";
+import { resolvePolicy } from "../../../../core/policy/policy.ts";
+import type { FifoRoute, Handover } from "../../../../core/routing/handover.ts";
+import type { Plan } from "../../../../core/routing/plan.ts";
+import type { Candidate } from "../../../../core/routing/view.ts";
 
 const destination = toDestination("queue://orders.fifo");
 const policy = resolvePolicy([], destination);

@@ -1,11 +1,12 @@
-import { findOutgoingConnector } from "../config/outgoing-connectors.ts";
-import { viewPropagationMs } from "../config/timing.ts";
-import { listTakeovers, type TakeoverState } from "../link/demotion.ts";
-import type { Message } from "../message/message.ts";
-import { type FormerRoute, type Handover, isSameRoute } from "../routing/handover.ts";
-import type { DestinationView } from "../routing/view.ts";
+import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
+import { viewPropagationMs } from "../../../config/timing.ts";
+import { listTakeovers, type TakeoverState } from "../../../link/demotion.ts";
+import type { Message } from "../../../message/message.ts";
+import type { FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { DestinationView } from "../../../routing/view.ts";
 import { getNextCheckTime, getStalledMs } from "./progress.ts";
 import { toFifoRoute } from "./routes.ts";
+import { isSameRoute } from "./stages.ts";
 
 /*
  * After a planned promotion, the promoted broker waits for its messages to come back over the link.

@@ -1,7 +1,7 @@
-import type { DestinationKey } from "../destination/destination.ts";
-import type { FifoRoute } from "../routing/handover.ts";
-import type { Plan, Reason } from "../routing/plan.ts";
-import type { Candidate, DestinationView } from "../routing/view.ts";
+import type { DestinationKey } from "../../../destination/destination.ts";
+import type { FifoRoute } from "../../../routing/handover.ts";
+import type { Plan, Reason } from "../../../routing/plan.ts";
+import type { Candidate, DestinationView } from "../../../routing/view.ts";
 
 export function toFifoRoute(candidate: Candidate): FifoRoute {
   if (candidate.to === "link") return { to: "link", link: candidate.link };
@@ -23,11 +23,6 @@ const noReceiverReasons: readonly Reason[] = ["no-consumer", "already-visited", 
 /** Whether the plan holds a message in the backlog because it can reach no consumer. */
 export function hasNoReceiver({ action, reason }: Plan): boolean {
   return action === "hold" && noReceiverReasons.includes(reason);
-}
-
-/** Whether local consumers read the destination's own SQS queue, which also holds its backlog. */
-export function hasSharedConsumers(candidates: readonly Candidate[]): boolean {
-  return candidates.some(({ to }) => to === "consumers");
 }
 
 /** Lists the routes that take a queue's messages now, or that a handover still waits for. */

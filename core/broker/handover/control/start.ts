@@ -1,36 +1,32 @@
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { getLateSendCounterName } from "../../../handover/late-send.ts";
-import { findEndedReplay, listVacatedRoutes } from "../../../handover/moves.ts";
-import { withoutFailedLinks } from "../../../handover/promotion.ts";
-import { listNewReturnLinks, markReturns } from "../../../handover/returns.ts";
-import { hasSharedConsumers } from "../../../handover/routes.ts";
+import type { BrokerId, LinkId } from "../../../ids.ts";
+import { listTakeovers } from "../../../link/demotion.ts";
+import type { ControlEvent } from "../../../model/events.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { resolvePolicy } from "../../../policy/policy.ts";
+import type { OutgoingEvent } from "../../../ports/control.ts";
+import type { FifoRoute, FormerRoute, Handover } from "../../../routing/handover.ts";
+import type { Candidate, DestinationView } from "../../../routing/view.ts";
+import { hasSharedConsumers } from "../../../routing/view.ts";
+import { getFifoUndeliveredQueue, hasBacklog } from "../../backlog/queues.ts";
+import type { DestinationSnapshot } from "../../control/shared/snapshot.ts";
+import type { ControlPorts } from "../../control/shared/types.ts";
+import type { ViewContent } from "../../control/shared/views.ts";
+import { viewRows } from "../../state/rows.ts";
+import { getLateSendCounterName } from "../dispatch/group-route.ts";
+import { findEndedReplay, listVacatedRoutes } from "../rules/moves.ts";
+import { withoutFailedLinks } from "../rules/promotion.ts";
+import { listNewReturnLinks, markReturns } from "../rules/returns.ts";
+import { hasFormerRoute, isSameRoute } from "../rules/stages.ts";
 import {
   addLateRoute,
   mixesBacklog,
   passesBacklog,
   startHandover,
   startLateHandover,
-} from "../../../handover/start.ts";
-import type { BrokerId, LinkId } from "../../../ids.ts";
-import type { ControlEvent } from "../../../model/events.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
-import { resolvePolicy } from "../../../policy/policy.ts";
-import type { OutgoingEvent } from "../../../ports/control.ts";
-import {
-  type FifoRoute,
-  type FormerRoute,
-  type Handover,
-  hasFormerRoute,
-  isSameRoute,
-} from "../../../routing/handover.ts";
-import type { Candidate, DestinationView } from "../../../routing/view.ts";
-import { getFifoUndeliveredQueue, hasBacklog } from "../../backlog/queues.ts";
-import { viewRows } from "../../state/rows.ts";
-import type { DestinationSnapshot } from "../shared/snapshot.ts";
-import type { ControlPorts } from "../shared/types.ts";
-import type { ViewContent } from "../shared/views.ts";
+} from "../rules/start.ts";
 import { countInboundFromPeer } from "./count.ts";
 import {
   reportEarlyReaders,
@@ -52,8 +48,19 @@ export async function withHandover(
   view: ViewContent,
   now: number,
 ): Promise<ViewContent> {
-  const { view: stored, config, destination, key } = snapshot;
+  const { destination } = snapshot;
   if (destination.kind !== "queue" || !isFifo(destination)) return view;
+  return applyTakeovers(snapshot, await applyCandidateChange(ports, snapshot, view, now));
+}
+
+/** Carries the stored handover over, and starts or extends one if groups leave a route. */
+async function applyCandidateChange(
+  ports: ControlPorts,
+  snapshot: DestinationSnapshot,
+  view: ViewContent,
+  now: number,
+): Promise<ViewContent> {
+  const { view: stored, config, destination, key } = snapshot;
   if (!stored) {
     // The counter outlives a removed destination's view.
     const lateSends = await ports.counters.add(getLateSendCounterName(key), 0);
@@ -94,6 +101,21 @@ export async function withHandover(
   if (await exposesLaterBacklog(ports, candidates, view, started))
     await reportEarlyReaders(ports, view, now);
   return { ...carried, handover: started };
+}
+
+/**
+ * Adapts a FIFO handover to this broker's takeovers. It does not wait for a failed primary, whose
+ * messages a replay brings instead. Its backlog can get a demoted broker's messages.
+ */
+function applyTakeovers(snapshot: DestinationSnapshot, view: ViewContent): ViewContent {
+  const { handover: running, ...rest } = view;
+  const { destination, candidates } = view;
+  const handover = running && withoutFailedLinks(running, snapshot, destination);
+  if (!handover) return rest;
+  // `findHandoverFor` lets those messages in. Their broker's counts must then include the backlog.
+  const admitsPeer = candidates.length === 0 && listTakeovers(snapshot, destination).length > 0;
+  if (!admitsPeer || handover.peerBacklog) return { ...rest, handover };
+  return { ...rest, handover: { ...handover, peerBacklog: {} } };
 }
 
 function withReplays(routes: readonly FifoRoute[], link: LinkId): FormerRoute[] {

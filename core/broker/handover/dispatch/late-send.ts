@@ -1,9 +1,9 @@
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { findLateRoute, getLateSendCounterName } from "../../../handover/late-send.ts";
 import type { EventSender } from "../../../ports/control.ts";
 import type { Counters } from "../../../ports/state.ts";
+import type { MessageDelivery, MessageDeliveryResult } from "../../dispatch/shared/types.ts";
 import type { BrokerIdentity } from "../../identity.ts";
-import type { MessageDelivery, MessageDeliveryResult } from "../shared/types.ts";
+import { findLateRoute, getLateSendCounterName } from "./group-route.ts";
 
 interface LateSendPorts {
   readonly identity: BrokerIdentity;

@@ -13,7 +13,7 @@ import {
   type Scene,
   second,
   shared,
-} from "./handover-scene.ts";
+} from "./scene.ts";
 
 const sent = bodies("g", 20);
 const replay = { replayWhenNoConsumers: true };

@@ -1,11 +1,12 @@
-import type { BrokerId } from "../ids.ts";
-import type { Message } from "../message/message.ts";
-import type { PolicyValues } from "../policy/policy.ts";
-import { findStage, type Handover, isSameRoute } from "../routing/handover.ts";
-import type { Plan } from "../routing/plan.ts";
-import type { DestinationView } from "../routing/view.ts";
+import type { BrokerId } from "../../../ids.ts";
+import type { Message } from "../../../message/message.ts";
+import type { PolicyValues } from "../../../policy/policy.ts";
+import type { Handover } from "../../../routing/handover.ts";
+import type { Plan } from "../../../routing/plan.ts";
+import type { DestinationView } from "../../../routing/view.ts";
 import { findSourceRoute, type HandoverMessage, type OutgoingLinks } from "./hold.ts";
 import { getPlanRoute } from "./routes.ts";
+import { findStage, isSameRoute } from "./stages.ts";
 
 /** A lost hint is made up for by the next sync, within a minute. */
 export const maxDemandLagMs = 90_000;

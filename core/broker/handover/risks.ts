@@ -1,9 +1,9 @@
 import { toDestinationKey } from "../../destination/destination.ts";
-import { describeRoute } from "../../handover/routes.ts";
 import type { StateStore } from "../../ports/state.ts";
 import type { FifoRoute } from "../../routing/handover.ts";
 import type { DestinationView } from "../../routing/view.ts";
-import { reportFault } from "./faults.ts";
+import { reportFault } from "../health/faults.ts";
+import { describeRoute } from "./rules/routes.ts";
 
 /** Nothing repeats this report, so it stays long enough for an alarm and an operator to see it. */
 const showOrderAtRiskMs = 900_000;

@@ -1,8 +1,8 @@
-import { maxDemandLagMs } from "../../../handover/replay.ts";
 import type { StateStore } from "../../../ports/state.ts";
 import type { FifoRoute } from "../../../routing/handover.ts";
-import { reportOrderAtRisk } from "../../health/order.ts";
-import type { PlannedMessage } from "../shared/types.ts";
+import type { PlannedMessage } from "../../dispatch/shared/types.ts";
+import { reportOrderAtRisk } from "../risks.ts";
+import { maxDemandLagMs } from "../rules/replay.ts";
 
 interface OrderRisk {
   readonly route: FifoRoute;
