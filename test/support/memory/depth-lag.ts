@@ -8,6 +8,13 @@ export interface DepthLag {
   readonly depthLagSeed?: number;
 }
 
+/** Gives half of all seeds exact counts, a quarter a minute's lag and a quarter a varying lag. */
+export function drawDepthLag(seed: number): DepthLag {
+  const draw = createSeededRandom(seed)("depth lag");
+  if (draw < 0.5) return {};
+  return draw < 0.75 ? { depthLagMs: 60_000 } : { depthLagMs: 60_000, depthLagSeed: seed };
+}
+
 /** The fields of a message that decide which count includes it. */
 export interface CountedMessage {
   readonly visibleAt: number;

@@ -59,7 +59,10 @@ export async function recordDrainResult(
   const checks = planFollowUpChecks(ports, stored.value, drain, now);
   if (checks.length > 0) await ports.events.send(checks);
   if (drain.reason === "complete") {
-    if (queue.to === "queue") await requestDrainIfNeeded(ports, queue, now);
+    // The count can still show messages that have left. Trusting it over a scan that moved nothing
+    // would repeat that scan until the count catches up.
+    const visibleCount = madeProgress(drain) ? undefined : 0;
+    if (queue.to === "queue") await requestDrainIfNeeded(ports, queue, now, visibleCount);
     if (queue.to === "undelivered" && isFifoBacklog(queue) && drain.left === 0)
       await checkBlockedFifoQueues(ports, queue.link);
   }
