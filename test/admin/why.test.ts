@@ -4,7 +4,7 @@ import { readFaults } from "../../admin/status/faults.ts";
 import { findProblems } from "../../admin/status/problems.ts";
 import type { FlowCauseCode, FlowExplanation, WhyRequest } from "../../admin/types/why.ts";
 import { explainLiveFlow, explainPlannedFlow } from "../../admin/why/why.ts";
-import { reportEarlyReaders } from "../../core/broker/handover/control/report.ts";
+import { reportOrderAtRisk } from "../../core/broker/handover/risks.ts";
 import { connectionRows, readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";
@@ -255,7 +255,8 @@ describe("a report that the order is at risk", () => {
     const broker = { queues: ["seq.fifo"] };
     const net = await simulate(networkOf(pair, {}, { brokers: { a: broker, b: broker } }));
     const view = { destination: { kind: "queue", name: "seq.fifo" } } as const;
-    await reportEarlyReaders(net.broker("a"), view, net.now());
+    const risk = { cause: "early-reader", route: { to: "queue" } } as const;
+    await reportOrderAtRisk(net.broker("a"), view, risk, net.now());
     return net;
   }
 

@@ -16,6 +16,7 @@ import type { ControlPorts } from "../../control/shared/types.ts";
 import type { ViewContent } from "../../control/shared/views.ts";
 import { viewRows } from "../../state/rows.ts";
 import { getLateSendCounterName } from "../dispatch/group-route.ts";
+import { reportOrderAtRisk } from "../risks.ts";
 import { findEndedReplay, listVacatedRoutes } from "../rules/moves.ts";
 import { withoutFailedLinks } from "../rules/promotion.ts";
 import { listNewReturnLinks, markReturns } from "../rules/returns.ts";
@@ -28,13 +29,6 @@ import {
   startLateHandover,
 } from "../rules/start.ts";
 import { countInboundFromPeer } from "./count.ts";
-import {
-  reportEarlyReaders,
-  reportLateDrain,
-  reportMixedBacklog,
-  reportParkedBeforeReturns,
-  reportPassedBacklog,
-} from "./report.ts";
 
 type LateSend = Extract<ControlEvent, { event: "late-send" }>;
 
@@ -75,9 +69,12 @@ async function applyCandidateChange(
     ...(handover && { handover: mark(handover) }),
     ...(lateSends && { lateSends }),
   };
-  for (const link of listNewReturnLinks(handover, carried.handover))
-    if (await hasBacklog(ports, getFifoUndeliveredQueue(link)))
-      await reportParkedBeforeReturns(ports, view, { to: "link", link }, now);
+  // Parked messages reach the peer's new consumer before the returned ones can follow.
+  for (const link of listNewReturnLinks(handover, carried.handover)) {
+    if (!(await hasBacklog(ports, getFifoUndeliveredQueue(link)))) continue;
+    const route: FifoRoute = { to: "link", link };
+    await reportOrderAtRisk(ports, view, { cause: "parked-before-returns", route }, now);
+  }
   const replay = findEndedReplay(candidates, view.candidates, policy);
   // Consumers read the shared queue before control hears of them, so they have its groups already.
   const hadNoRoute = candidates.length === 0 && !handover;
@@ -99,7 +96,7 @@ async function applyCandidateChange(
   const change = { vacated, candidates: view.candidates, isBacklogEmpty };
   const started = mark(startHandover(stored.value, change, now));
   if (await exposesLaterBacklog(ports, candidates, view, started))
-    await reportEarlyReaders(ports, view, now);
+    await reportOrderAtRisk(ports, view, { cause: "early-reader", route: { to: "queue" } }, now);
   return { ...carried, handover: started };
 }
 
@@ -154,7 +151,8 @@ export async function recordLateSend(
   const { value: view } = stored;
   const lateSends = Math.max(view.lateSends ?? 0, counter);
   if (!route && lateSends === view.lateSends) return;
-  if (route && mayPassReplays(broker, view, event)) await reportLateDrain(ports, view, route, now);
+  if (route && mayPassReplays(broker, view, event))
+    await reportOrderAtRisk(ports, view, { cause: "late-drain", route }, now);
   const former = route && markIfReplay(broker, route, event);
   const extended = former && (await waitForLateRoute(ports, view, former, event.source, now));
   const handover = extended && withoutFailedLinks(extended, broker, view.destination);
@@ -197,10 +195,10 @@ async function waitForLateRoute(
   if (!handover)
     return startLateHandover(view, { route, source }, await readIsBacklogEmpty(ports, view), now);
   if (passesBacklog(handover, { route, source }, now) && !(await readIsBacklogEmpty(ports, view)))
-    await reportPassedBacklog(ports, view, route, now);
+    await reportOrderAtRisk(ports, view, { cause: "passed-backlog", route }, now);
   if (route.to !== "queue" || !mixesBacklog(handover, source, now))
     return addLateRoute(handover, route, source, now);
-  await reportMixedBacklog(ports, view, now);
+  await reportOrderAtRisk(ports, view, { cause: "mixed-backlog", route }, now);
   // Going last, the backlog overtakes nothing in the other groups.
   return addLateRoute(handover, route, undefined, now);
 }

@@ -1,13 +1,7 @@
 import type { StateStore } from "../../../ports/state.ts";
-import type { FifoRoute } from "../../../routing/handover.ts";
 import type { PlannedMessage } from "../../dispatch/shared/types.ts";
-import { reportOrderAtRisk } from "../risks.ts";
+import { type OrderRiskReport, reportOrderAtRisk } from "../risks.ts";
 import { maxDemandLagMs } from "../rules/replay.ts";
-
-interface OrderRisk {
-  readonly route: FifoRoute;
-  readonly cause: string;
-}
 
 /**
  * Reports the FIFO queues whose order these plans put at risk, although no consumer has changed.
@@ -26,8 +20,7 @@ export function reportOrderRisks(
       if (!risk) return entry;
       const { message } = entry;
       const { name } = message.destination;
-      if (!reports.has(name))
-        reports.set(name, reportOrderAtRisk(ports, message, risk.route, risk.cause, now));
+      if (!reports.has(name)) reports.set(name, reportOrderAtRisk(ports, message, risk, now));
       try {
         await reports.get(name);
         return entry;
@@ -42,21 +35,17 @@ export function reportOrderRisks(
  * A peer replayed the message long ago, for example before dispatch crashed. This broker's routes
  * did not change, or it would have held the group's later messages meanwhile.
  */
-function findDelayedReplay(entry: PlannedMessage, now: number): OrderRisk | undefined {
+function findDelayedReplay(entry: PlannedMessage, now: number): OrderRiskReport | undefined {
   const { message, groupRoute, sentAt = now } = entry;
   if (groupRoute?.source?.to !== "link" || groupRoute.isInHandover) return undefined;
   // A promotion holds the later messages itself, and marks those that it cannot put in order.
   if (now - sentAt < maxDemandLagMs || message.recovery) return undefined;
-  const cause = "A replayed message was delayed on its way back, and no handover waited for it";
-  return { route: groupRoute.source, cause };
+  return { cause: "delayed-replay", route: groupRoute.source };
 }
 
 /** The message enters the backlog to wait for a failing link, but a consumer reads it at once. */
-function findDivertedGroup({ plan, groupRoute }: PlannedMessage): OrderRisk | undefined {
+function findDivertedGroup({ plan, groupRoute }: PlannedMessage): OrderRiskReport | undefined {
   if (plan.action !== "hold" || plan.reason !== "breaker-open") return undefined;
   if (!groupRoute?.isBacklogRead || !groupRoute.route) return undefined;
-  const cause =
-    "A link is failing, so a consumer without a private queue receives the link's groups. To " +
-    "prevent this, set exclusive or prefetchSize on that consumer";
-  return { route: groupRoute.route, cause };
+  return { cause: "diverted-group", route: groupRoute.route };
 }
