@@ -28,7 +28,7 @@ import {
   stalledAfterMs,
   withCount,
 } from "../rules/progress.ts";
-import { awaitsDemotion } from "../rules/promotion.ts";
+import { isPeerDemotionUnconfirmed } from "../rules/promotion.ts";
 import { leadsToFormerlyDemoted, removeEmptyRoute } from "../rules/returns.ts";
 import { hasFormerRoute, maxHandoverWaitMs } from "../rules/stages.ts";
 import {
@@ -273,7 +273,7 @@ async function checkLink(
 ): Promise<FormerRoute | undefined> {
   if (isDown(view, route)) return route;
   if (!canCountOver(broker, route.link)) return undefined;
-  if (!awaitsDemotion(broker, route.link, view.destination))
+  if (!isPeerDemotionUnconfirmed(broker, route.link, view.destination))
     await startCount(ports, broker, toDestinationKey(view.destination), route.link, handover);
   return { progressAt: now, ...route };
 }

@@ -18,7 +18,7 @@ import { viewRows } from "../../state/rows.ts";
 import { getLateSendCounterName } from "../dispatch/group-route.ts";
 import { reportOrderAtRisk } from "../risks.ts";
 import { findEndedReplay, listVacatedRoutes } from "../rules/moves.ts";
-import { withoutFailedLinks } from "../rules/promotion.ts";
+import { withoutLinksToFailedPeers } from "../rules/promotion.ts";
 import { listNewReturnLinks, markReturns } from "../rules/returns.ts";
 import { hasFormerRoute, isSameRoute } from "../rules/stages.ts";
 import {
@@ -107,9 +107,9 @@ async function applyCandidateChange(
 function applyTakeovers(snapshot: DestinationSnapshot, view: ViewContent): ViewContent {
   const { handover: running, ...rest } = view;
   const { destination, candidates } = view;
-  const handover = running && withoutFailedLinks(running, snapshot, destination);
+  const handover = running && withoutLinksToFailedPeers(running, snapshot, destination);
   if (!handover) return rest;
-  // `findHandoverFor` lets those messages in. Their broker's counts must then include the backlog.
+  // `findAwaitedHandover` lets those messages in. Their broker's counts must then include the backlog.
   const admitsPeer = candidates.length === 0 && listTakeovers(snapshot, destination).length > 0;
   if (!admitsPeer || handover.peerBacklog) return { ...rest, handover };
   return { ...rest, handover: { ...handover, peerBacklog: {} } };
@@ -155,7 +155,7 @@ export async function recordLateSend(
     await reportOrderAtRisk(ports, view, { cause: "late-drain", route }, now);
   const former = route && markIfReplay(broker, route, event);
   const extended = former && (await waitForLateRoute(ports, view, former, event.source, now));
-  const handover = extended && withoutFailedLinks(extended, broker, view.destination);
+  const handover = extended && withoutLinksToFailedPeers(extended, broker, view.destination);
   const updated = { ...view, lateSends, ...(handover && { handover }) };
   await viewRows(ports.stateStore).write(destination, updated, stored);
   await ports.events.send(listDueHandoverChecks(ports.identity.self, [updated], now));

@@ -13,7 +13,7 @@ import { planBehindReplay } from "../../dispatch/plan/promotion.ts";
 import type { PlannedMessage, RoutableMessage } from "../../dispatch/shared/types.ts";
 import { findSourceRoute, planDuringHandover } from "../rules/hold.ts";
 import { isPaused } from "../rules/planned.ts";
-import { findHandoverFor } from "../rules/promotion.ts";
+import { findAwaitedHandover } from "../rules/promotion.ts";
 import { isAheadOfView, withoutDetour } from "../rules/replay.ts";
 import { getPlanRoute } from "../rules/routes.ts";
 
@@ -47,7 +47,7 @@ export function planWithHandover(
   if (routable.sentAt !== undefined && isPaused(message, view, now))
     return { action: "retry", reason: "handover" };
 
-  const handover = findHandoverFor(message, view, broker);
+  const handover = findAwaitedHandover(message, view, broker);
   const links = listOutgoingConnectors(broker.config);
   const planUnblocked = (): Plan => planner.planUnblocked(routable, view);
   if (isAheadOfView(routable, { handover, links, now, planUnblocked }))

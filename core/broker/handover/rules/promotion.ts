@@ -10,46 +10,68 @@ import type { Message } from "../../../message/message.ts";
 import type { Handover } from "../../../routing/handover.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 
-/** Removes the links to primaries that this broker has taken over from by force. */
-export function withoutFailedLinks(
+/*
+ * Suppose that `eu` is promoted and takes over a queue from `us`. The link from `eu` to `us` stops
+ * being a candidate, so a handover at `eu` would wait for the messages that it had sent there. The
+ * functions in this file run at `eu`, and decide when to wait for that link:
+ *
+ * - After a forced promotion, never. `us` may be down, and the replay brings its messages instead.
+ * - After a planned promotion, until `us` has sent those messages back. `findAwaitedHandover` has
+ *   the one exception.
+ *
+ * `listTakeovers` returns the promotions of this broker. In each, `from` is the demoted broker.
+ */
+
+/**
+ * Removes the links to brokers that were demoted by force. Returns undefined if the handover has no
+ * other route to wait for.
+ */
+export function withoutLinksToFailedPeers(
   handover: Handover,
   state: TakeoverState,
   destination: Destination,
 ): Handover | undefined {
-  const failed = listTakeovers(state, destination).filter(isForced);
+  const forcedPromotions = listTakeovers(state, destination).filter(isForced);
   return withoutLinksTo(
-    failed.map(({ from }) => from),
+    forcedPromotions.map(({ from }) => from),
     handover,
     state,
   );
 }
 
 /**
- * Returns the part of a queue's handover that a message must wait for.
+ * Returns the queue's handover without the links that this message need not wait for, or undefined
+ * if nothing is left.
  *
- * After a planned promotion, the handover waits for this broker's messages to come back. While the
- * queue has no receiver, the demoted broker's own messages may join the backlog meanwhile. Holding
- * them in the inbound queue would keep the handover from ending.
+ * After a planned promotion, two kinds of message share the inbound queue from the demoted broker:
+ * those that return to this broker, and those that are new to it. The handover ends only when that
+ * queue is empty, so a new message that waited there would wait for itself. While the destination
+ * has no receiver, such a message therefore ignores the link, and can join the backlog.
  */
-export function findHandoverFor(
+export function findAwaitedHandover(
   { brokerPath }: Message,
   { destination, candidates, handover }: DestinationView,
   state: TakeoverState,
 ): Handover | undefined {
   if (!handover) return undefined;
-  const mayJoinBacklog = candidates.length === 0 && !brokerPath.includes(state.config.broker);
-  const passed = listTakeovers(state, destination).filter(
-    (promotion) => isForced(promotion) || (mayJoinBacklog && brokerPath.at(-1) === promotion.from),
+  const isNewToThisBroker = !brokerPath.includes(state.config.broker);
+  const mayJoinBacklog = candidates.length === 0 && isNewToThisBroker;
+  const previousBroker = brokerPath.at(-1);
+  const ignoredPromotions = listTakeovers(state, destination).filter(
+    (promotion) => isForced(promotion) || (mayJoinBacklog && previousBroker === promotion.from),
   );
   return withoutLinksTo(
-    passed.map(({ from }) => from),
+    ignoredPromotions.map(({ from }) => from),
     handover,
     state,
   );
 }
 
-/** Until a peer knows that it is demoted, its count leaves out the backlog that it will send back. */
-export function awaitsDemotion(
+/**
+ * Whether the link leads to a demoted broker that has not confirmed its demotion yet. A count over
+ * that link would be too low, because the peer would leave out the backlog that it will send back.
+ */
+export function isPeerDemotionUnconfirmed(
   state: TakeoverState,
   link: LinkId,
   destination: Destination,
@@ -60,6 +82,7 @@ export function awaitsDemotion(
   );
 }
 
+/** Removes the links to `peers` from every stage. Returns undefined if no stage is left. */
 function withoutLinksTo(
   peers: readonly BrokerId[],
   handover: Handover,
