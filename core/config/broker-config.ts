@@ -6,6 +6,7 @@ import type { BrokerId, LinkId } from "../ids.ts";
 import type { StoredPolicy } from "../policy/policy.ts";
 import type { DeclaredConsumer } from "./declared-consumer.ts";
 import type { DeploymentSettings } from "./deployment/schema.ts";
+import type { HomedQueue } from "./homes.ts";
 import type { JmsBridgeConfig } from "./jms-bridge.ts";
 import type { PrimaryConfig } from "./standby.ts";
 
@@ -59,8 +60,8 @@ export interface NetworkConnector {
 }
 
 /**
- * The configuration deployed to one broker. `brokers` and `connectors` are the same on every
- * broker, and the link handshake compares their digest.
+ * The configuration deployed to one broker. `brokers`, `connectors` and `homes` are the same on
+ * every broker, and the link handshake compares their digest.
  */
 export interface BrokerConfig extends VirtualConfig {
   readonly network: string;
@@ -97,6 +98,8 @@ export interface BrokerConfig extends VirtualConfig {
   readonly destinationPolicies?: readonly StoredPolicy[];
   /** The network's brokers that have a standby. Absent if there are none. */
   readonly primaries?: readonly PrimaryConfig[];
+  /** The network's FIFO queues that have a home. Absent if there are none. */
+  readonly homes?: readonly HomedQueue[];
   /** The network's brokers that set `largeMessages`. Absent if there are none. */
   readonly largeMessageBrokers?: readonly BrokerId[];
   /** The patterns of other brokers' policies with `enableAudit: false`. Absent if there are none. */
@@ -108,8 +111,8 @@ export interface BrokerConfig extends VirtualConfig {
 }
 
 /**
- * Serializes the brokers and connectors independently of their order in the file. The hash of this
- * text is the digest in the link handshake.
+ * Serializes the brokers, connectors and homes independently of their order in the file. The hash
+ * of this text is the digest in the link handshake.
  */
 export function serializeSharedConfig(config: SharedConfig): string {
   const serialized = serializedConfigs.get(config) ?? serializeUncached(config);
@@ -117,14 +120,15 @@ export function serializeSharedConfig(config: SharedConfig): string {
   return serialized;
 }
 
-type SharedConfig = Pick<BrokerConfig, "brokers" | "connectors">;
+type SharedConfig = Pick<BrokerConfig, "brokers" | "connectors" | "homes">;
 /** Cached because every probe and every reply includes the digest. */
 const serializedConfigs = new WeakMap<SharedConfig, string>();
 
-function serializeUncached({ brokers, connectors }: SharedConfig): string {
+function serializeUncached({ brokers, connectors, homes }: SharedConfig): string {
   return JSON.stringify({
     brokers: serializeAndSort(brokers.map(toSharedLocation)),
     connectors: serializeAndSort(connectors.map(normalizeLists)),
+    ...(homes && { homes: serializeAndSort(homes) }),
   });
 }
 

@@ -113,6 +113,7 @@ export function expandPolicy({
   conditionalNetworkBridgeFilterFactory: filter,
   deadLetterStrategy: strategies,
   standby,
+  home,
   ...policy
 }: PolicyFile): StoredPolicy {
   return {
@@ -120,6 +121,7 @@ export function expandPolicy({
     ...filter,
     ...(strategies && { deadLetterStrategy: toDeadLetterStrategy(strategies) }),
     ...(standby !== undefined && standby !== false && { standby: toStandbyPolicy(standby) }),
+    ...(home !== undefined && { home: brokerId(home) }),
     destination: normalizeDestination(policy.destination),
   };
 }

@@ -2,6 +2,7 @@ import type { ExistingResources } from "../destination/existing.ts";
 import type { BrokerId } from "../ids.ts";
 import type { BrokerConfig, NetworkConnector } from "./broker-config.ts";
 import { toSharedLocation } from "./broker-config.ts";
+import { listHomedQueues } from "./home-routes.ts";
 import type { JmsBridgeConfig } from "./jms-bridge.ts";
 import { listPrimaries } from "./standby.ts";
 import type { ConfigWarning } from "./warnings/warning.ts";
@@ -18,6 +19,7 @@ export interface BrokerDefinition
       | "jmsBridges"
       | "headerEncoding"
       | "primaries"
+      | "homes"
       | "largeMessageBrokers"
       | "unauditedElsewhere"
     > {
@@ -62,6 +64,7 @@ export function getBrokerConfig(
     ({ owner, target }) => owner === broker || target.broker === broker,
   );
   const primaries = listPrimaries(brokers);
+  const homes = listHomedQueues({ brokers, connectors });
   const largeMessageBrokers = brokers.flatMap(({ id, largeMessages }) => (largeMessages ? id : []));
   const unauditedElsewhere = listUnaudited(brokers.filter((other) => other !== definition));
   return {
@@ -76,6 +79,7 @@ export function getBrokerConfig(
     jmsBridges,
     headerEncoding,
     ...(primaries.length > 0 && { primaries }),
+    ...(homes.length > 0 && { homes }),
     ...(largeMessageBrokers.length > 0 && { largeMessageBrokers: largeMessageBrokers.sort() }),
     ...(unauditedElsewhere.length > 0 && { unauditedElsewhere }),
   };

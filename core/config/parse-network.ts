@@ -25,6 +25,7 @@ import { validateDirectPolicies } from "./validation/direct.ts";
 import { findDuplicateDeclarations } from "./validation/duplicates.ts";
 import { validateExisting } from "./validation/existing.ts";
 import type { ConfigFault } from "./validation/fault.ts";
+import { validateHomes } from "./validation/homes.ts";
 import type { EditDistance } from "./validation/nearest-name.ts";
 import { readOutline } from "./validation/outline.ts";
 import { compareByFileOrder } from "./validation/raw-input.ts";
@@ -82,6 +83,8 @@ export function parseNetwork(
   if (standbyFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, standbyFaults) };
   const directFaults = validateDirectPolicies(network);
   if (directFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, directFaults) };
+  const homeFaults = validateHomes(network, distance);
+  if (homeFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, homeFaults) };
   const awsFaults = validateDeployment(parsed.data, network);
   if (awsFaults.length > 0) return { ok: false, faults: sortByFileOrder(input, awsFaults) };
   const warnings = [...network.warnings, ...findDirectWarnings(network)];

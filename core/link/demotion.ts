@@ -7,7 +7,7 @@ import { isPattern } from "../destination/filter.ts";
 import type { BrokerId } from "../ids.ts";
 import type { Promotion } from "./promotion.ts";
 
-interface BrokerState {
+export interface BrokerState {
   readonly config: Pick<BrokerConfig, "primaries">;
   readonly promotions?: readonly Promotion[] | undefined;
 }

@@ -4,6 +4,7 @@ import type { DemandRecord, DemandRoot, RemoteDemandRecord } from "../demand/dem
 import type { Destination, DestinationKey } from "../destination/destination.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { OpenBreakers } from "../link/breaker.ts";
+import type { HomeMove } from "../link/home.ts";
 import type { LinkRecord } from "../link/link.ts";
 import type { Promotion } from "../link/promotion.ts";
 import type { Hello, PublicKey } from "../message/hello.ts";
@@ -59,6 +60,8 @@ export interface BrokerRecord extends OpenBreakers {
   readonly setAside?: readonly SetAsideEntry[];
   /** The latest promotion between this broker and each of its standbys and primaries. */
   readonly promotions?: readonly Promotion[];
+  /** The latest planned move of FIFO queues' homes between this broker and each such peer. */
+  readonly homeMoves?: readonly HomeMove[];
 }
 
 /** A local target whose rejected messages wait in a set-aside queue. */

@@ -55,6 +55,8 @@ interface DestinationPolicy {
   readonly standby?: StandbyPolicy;
   /** Clients skip the broker's functions while the queue has one plain route. */
   readonly direct?: boolean;
+  /** The broker that holds a FIFO queue's messages. The code reads `BrokerConfig.homes` instead. */
+  readonly home?: BrokerId;
 }
 
 /** Keeps a copy of each message at a linked broker. */

@@ -127,6 +127,13 @@ export const policySchema = z.strictObject(
         "Let clients send straight to a declared queue while it has one plain route. " +
           "Set it on both ends of a link. Default: false.",
       ),
+    home: z
+      .string("must be the name of a broker")
+      .exactOptional()
+      .describe(
+        "The broker that holds all messages of a FIFO queue, so that they keep their order. " +
+          "Set it on every broker that declares the queue.",
+      ),
   },
   "must be an object: a destination policy",
 );

@@ -1,0 +1,83 @@
+import type { BrokerConfig } from "../config/broker-config.ts";
+import { type HomedQueue, toQueue } from "../config/homes.ts";
+import type { BrokerId } from "../ids.ts";
+import { findDemotion } from "./demotion.ts";
+import { findPromotionBetween, type Promotion } from "./promotion.ts";
+
+/** The part of a broker record that decides where a FIFO queue's home is. */
+export interface HomeState {
+  readonly config: Pick<BrokerConfig, "primaries" | "homes">;
+  readonly promotions?: readonly Promotion[];
+  readonly homeMoves?: readonly HomeMove[];
+}
+
+/**
+ * A planned promotion, or the end of a promotion, that waits until it can move homes in order. Both
+ * brokers pause those queues meanwhile. core/broker/control/promotion/home-move.ts has the steps.
+ */
+export interface HomeMove {
+  /** Takes effect when the move is complete. */
+  readonly decision: Promotion;
+  /** The epoch of the decision that it replaces, or 0. Any other stored epoch ends the move. */
+  readonly previousEpoch: number;
+  /** The old home. */
+  readonly from: BrokerId;
+  /** The new home. */
+  readonly to: BrokerId;
+  /** When this broker paused the queues. */
+  readonly startedAt: number;
+  /**
+   * What the move waits for. Only the old home advances it.
+   * - `sending`: the new home still has messages to send to the old one.
+   * - `arriving`: those messages may be in the old home's inbound queue.
+   * - `consuming`: the old home's queues have messages.
+   */
+  readonly stage: "sending" | "arriving" | "consuming";
+  /** When the stage began. */
+  readonly since: number;
+  /** The old home gave up in `stage`, so the decision never takes effect. */
+  readonly isCancelled?: true;
+}
+
+/**
+ * Returns the broker that holds a queue's messages now. Only the configured home and its standby
+ * know of promotions between them. Other brokers keep sending to the configured home, which passes
+ * their messages on.
+ */
+export function getCurrentHome(state: HomeState, queue: HomedQueue): BrokerId {
+  return findDemotion(state, queue.home, toQueue(queue))?.to ?? queue.home;
+}
+
+/** Lists the queues whose home a decision would change. They all move in the same direction. */
+export function listMovedQueues(state: HomeState, decision: Promotion): HomedQueue[] {
+  const replaced = findPromotionBetween(state, decision.from, decision.to);
+  const others = (state.promotions ?? []).filter((promotion) => promotion !== replaced);
+  const after = { config: state.config, promotions: [...others, decision] };
+  return (state.config.homes ?? []).filter(
+    (queue) => getCurrentHome(after, queue) !== getCurrentHome(state, queue),
+  );
+}
+
+/** Returns the latest move between two brokers, in either direction. It may have ended. */
+export function findMoveBetween(
+  { homeMoves }: HomeState,
+  first: BrokerId,
+  second: BrokerId,
+): HomeMove | undefined {
+  return homeMoves?.find(
+    ({ from, to }) => (from === first && to === second) || (from === second && to === first),
+  );
+}
+
+export function isMoveRunning(state: HomeState, move: HomeMove): boolean {
+  const epoch = findPromotionBetween(state, move.from, move.to)?.epoch ?? 0;
+  return !move.isCancelled && epoch === move.previousEpoch;
+}
+
+/** Returns the move that pauses a queue at this broker. */
+export function findRunningMove(state: HomeState, queue: HomedQueue): HomeMove | undefined {
+  const move = queue.standby && findMoveBetween(state, queue.home, queue.standby);
+  if (!move || !isMoveRunning(state, move)) return undefined;
+  const isMoved = listMovedQueues(state, move.decision).some(({ name }) => name === queue.name);
+  return isMoved ? move : undefined;
+}
