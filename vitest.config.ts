@@ -99,7 +99,7 @@ const projects: Readonly<Record<string, Project>> = {
     ],
   },
   oracle: { timeoutMs: 60_000, isolate: false },
-  chaos: { timeoutMs: 240_000, isolate: false, slow: ["chaos"] },
+  chaos: { timeoutMs: 240_000, isolate: false, slow: ["chaos", "order/order"] },
   simulate: { timeoutMs: 240_000, isolate: false, slow: ["simulate", "regions/regions"] },
   guarantees: {
     timeoutMs: 60_000,

@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { parseWholeNumber } from "../support/histories/whole-number.ts";
 import { expectedFifoRows, expectedRows, fifoCoverageRuns, fullCoverageRuns } from "./coverage.ts";
 import { traceMessage } from "./network/trace.ts";
+import { runOrderCommand } from "./order/command.ts";
 import { runInParallel } from "./parallel.ts";
 
 const help = `npm run --silent chaos -- [--runs N] [--seed S] [--workers W]
@@ -23,6 +24,9 @@ it cannot keep the order, the scenario's order is not checked. The report counts
 
   --runs N      number of runs, each with a network, takeover, bridge and mesh scenario
                 (default: 300)
+  --kind order  run only the order scenario, which exempts no message from the order check.
+                Every third seed has a FIFO topic, and the others a FIFO queue with a home.
+                --trace then takes message numbers, such as 4,50, and also prints the incidents.
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
   --workers W   number of worker threads (default: 1)
   --trace BODY  trace this message through the seed's scenario, call by call (alias: --story)
@@ -32,6 +36,7 @@ function readOptions() {
   const text = { type: "string" } as const;
   const { values } = parseArgs({
     options: {
+      kind: text,
       runs: text,
       seed: text,
       workers: text,
@@ -41,8 +46,11 @@ function readOptions() {
     },
   });
   if (values.help) return "help";
+  if (values.kind !== undefined && values.kind !== "order")
+    throw new TypeError(`--kind must be "order", not "${values.kind}"`);
   const runs = parseWholeNumber("runs", values.runs ?? "300");
   return {
+    kind: values.kind,
     runs,
     seed: parseWholeNumber("seed", values.seed ?? String(randomInt(1, 1_000_000))),
     workers: Math.max(1, parseWholeNumber("workers", values.workers ?? "1")),
@@ -53,6 +61,7 @@ function readOptions() {
 try {
   const options = readOptions();
   if (options === "help") process.stdout.write(`${help}\n`);
+  else if (options.kind === "order") process.exitCode = await runOrderCommand(options);
   else if (options.trace !== undefined)
     process.stdout.write(`${(await traceMessage(options.seed, options.trace)).join("\n")}\n`);
   else {

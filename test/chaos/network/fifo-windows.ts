@@ -91,7 +91,11 @@ export function trackFifoWindows(ledger: Pick<Ledger, "opened">, now: () => numb
       // A topic message can arrive late over a second path.
       const tookSecondPath = before !== undefined && before.path !== getBrokerPath(request.wire);
       for (const body of findBodies(request.wire.body)) {
-        const comesThrough = before !== undefined || (isElsewhere && isUnaudited(body));
+        // A message leaves a set-aside queue with a new deduplication id.
+        const comesThrough =
+          before !== undefined ||
+          request.target.to === "set-aside" ||
+          (isElsewhere && isUnaudited(body));
         const window =
           tookSecondPath && isUnaudited(body)
             ? "not-audited"

@@ -38,7 +38,7 @@ function readClaimedId(line: string): string {
 
 const start = Date.UTC(2026, 0, 1);
 
-function withTracing<D extends Disturbance>(
+export function withTracing<D extends Disturbance>(
   disturbance: D,
   now: () => number,
   emit: (line: string) => void,

@@ -1,0 +1,30 @@
+import { expect, test } from "vitest";
+import { traceOrderScenario } from "./command.ts";
+import { runOrderScenario } from "./scenario.ts";
+
+async function listViolations(seeds: readonly number[]): Promise<string[]> {
+  const violations: string[] = [];
+  for (const seed of seeds)
+    for (const violation of (await runOrderScenario(seed)).violations)
+      violations.push(`seed ${seed}: ${violation}`);
+  return violations;
+}
+
+test("a FIFO queue with a home delivers every group in order under faults", async () => {
+  expect(await listViolations([1, 2, 4, 5, 7, 8, 10, 11, 13, 14])).toEqual([]);
+});
+
+test("a FIFO topic delivers every group in order to its durable subscribers under faults", async () => {
+  expect(await listViolations([3, 6, 9, 12, 15])).toEqual([]);
+});
+
+test("a seed repeats its run", async () => {
+  expect(await runOrderScenario(1)).toEqual(await runOrderScenario(1));
+});
+
+test("a trace follows a message to its consumer, among the incidents", async () => {
+  const lines = await traceOrderScenario(1, [0]);
+  expect(lines).toContainEqual(expect.stringMatching(/consumer receives from .*\/0 /));
+  expect(lines).toContainEqual(expect.stringContaining("# faults end"));
+  expect(lines).not.toContainEqual(expect.stringMatching(/consumer receives from .*\/1 /));
+});

@@ -1,0 +1,19 @@
+import type { Picks } from "../../support/histories/picks.ts";
+import type { SimulatedNetwork } from "../../support/simulator/network.ts";
+import type { Refusals } from "./faults.ts";
+import type { History } from "./history.ts";
+import type { Setup } from "./setup.ts";
+
+export const second = 1_000;
+export const minute = 60 * second;
+
+/** What the producers, consumers and incidents of one run share. */
+export interface World {
+  readonly net: SimulatedNetwork;
+  readonly setup: Setup;
+  readonly picks: Picks;
+  readonly history: History;
+  readonly refusals: Refusals;
+  /** Counts a situation, and adds it to the trace. */
+  note(situation: string, detail?: string): void;
+}
