@@ -9,6 +9,7 @@ import type { LinkRecord } from "../link/link.ts";
 import type { Promotion } from "../link/promotion.ts";
 import type { Hello, PublicKey } from "../message/hello.ts";
 import type { GroupBucket } from "../ownership/groups.ts";
+import type { OwnerLease } from "../ownership/owner-lease.ts";
 import type { DurableSubscription } from "../presence/durable.ts";
 import type { ConnectionRecord, PresenceRecord } from "../presence/presence.ts";
 import type { LocalTarget, SubscriptionTarget } from "../routing/plan.ts";
@@ -290,6 +291,8 @@ export interface StateRecords {
   link: LinkRecord;
   /** The owners of message groups. Dispatch writes them. Scope: destination key. Id: bucket. */
   group: GroupBucket;
+  /** Exclusive consumers write this at a queue's home. Scope: destination key. Id: "owner". */
+  owner: OwnerLease;
   /** Id: destination key. */
   view: DestinationView;
   /** Scope: topic key. Id: `link|<link>` or `own|<queue>`. */

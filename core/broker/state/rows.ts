@@ -52,6 +52,7 @@ export const approvalRows = defineScopedRows("approval");
 export const demandRows = defineScopedRows("demand");
 export const demandAckRows = defineScopedRows("effective");
 export const groupRows = defineScopedRows("group");
+export const ownerRows = defineScopedRows("owner");
 export const parkedReceiptRows = defineScopedRows("receipts");
 export const presenceRows = defineScopedRows("presence");
 export const remoteDemandRows = defineScopedRows("learnt");
