@@ -2,6 +2,7 @@
 // in this folder may import the CDK.
 
 import { keyActions } from "../../core/config/existing-access.ts";
+import { toQueue } from "../../core/config/homes.ts";
 import { listMatchingStandbys } from "../../core/config/journals.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { isPattern } from "../../core/destination/filter.ts";
@@ -21,6 +22,7 @@ import {
   listDestinationArns,
   matchExisting,
 } from "./destinations.ts";
+import { checkHoldsQueue, listReadableHomes } from "./homes.ts";
 
 /**
  * The state table partitions that the SpanMQ client reads: configuration and keys in `connect`,
@@ -78,8 +80,44 @@ function getDirectPermissions(
  * Lets a SpanMQ client connect, and consume from the matching queues and from the broker's client
  * queues, which each serve one consumer or subscription. A topic's subscribers read client queues,
  * so they need no access to the topic.
+ *
+ * @throws If a named queue has its home in another account.
  */
 export function getConsumePermissions(
+  local: LocalAddresses,
+  destinations: readonly GrantTarget[],
+): Permission[] {
+  return [
+    ...getBrokerConsumePermissions(local, destinations),
+    ...getHomePermissions(local, destinations),
+  ];
+}
+
+/** A client reads a queue that has a home as an ordinary consumer of the home or of its standby. */
+function getHomePermissions(
+  local: LocalAddresses,
+  destinations: readonly GrantTarget[],
+): Permission[] {
+  const homes = listReadableHomes(local, destinations);
+  const holders = new Set(homes.flatMap((queue) => queue.holders));
+  return [...holders].flatMap((holder) => {
+    const queues = homes
+      .filter((queue) => queue.holders.includes(holder))
+      .map((queue) => ({ ...toQueue(queue), isLiteral: true }));
+    const isLocal = holder.location.id === local.location.id;
+    return [
+      ...(isLocal ? [] : getBrokerConsumePermissions(holder, queues)),
+      // An exclusive consumer holds a lease on this row, and the other consumers read it.
+      {
+        actions: ["dynamodb:GetItem", "dynamodb:PutItem", "dynamodb:DeleteItem"],
+        resources: [holder.tableArn(holder.stateTable)],
+        conditions: restrictToPartitions(...queues.map(({ name }) => `owner#queue://${name}`)),
+      },
+    ];
+  });
+}
+
+function getBrokerConsumePermissions(
   local: LocalAddresses,
   destinations: readonly GrantTarget[],
 ): Permission[] {
@@ -126,12 +164,15 @@ export function getRequestPermissions(
 /**
  * Lets a Lambda function poll the queues among these destinations, and use `spanmqMiddleware`.
  * Unlike a client, it can neither register consumers nor read theirs.
+ *
+ * @throws If a named queue has its home at another broker, and this one is not its standby.
  */
 export function getLambdaPermissions(
   local: LocalAddresses,
   destinations: readonly GrantTarget[],
 ): Permission[] {
   const queues = destinations.filter(({ kind }) => kind === "queue");
+  for (const queue of queues) checkHoldsQueue(local, local.location.id, queue, "a Lambda consumer");
   return [
     { actions: consumeActions, resources: listDestinationArns(local, queues, "queue") },
     getReturnPermission(local),

@@ -13,6 +13,7 @@ import { BacklogAlarms } from "../constructs/alarms.ts";
 import { AuditTable, auditActions } from "../constructs/audit-table.ts";
 import type { Permission } from "../constructs/function.ts";
 import { createBrokerQueue, explainNoDeadLetters } from "../constructs/queue.ts";
+import { DeclaredQueue } from "../destinations/declared-queue.ts";
 import { omitUnavailableProperties } from "../settings/regions.ts";
 import { connectToBrokers } from "./amqp/connections.ts";
 import { type AmqpBridgeProps, type AmqpEnd, isAmqpEnd, toAmqpConfig } from "./amqp/props.ts";
@@ -62,6 +63,8 @@ export class JmsBridge extends Construct {
     omitUnavailableProperties(this);
     const errors = validateBridgeProps(this, props);
     if (errors.length > 0) throw new Error(`JMS bridge ${id}: ${errors.join("; ")}`);
+    const declared = isAmqpEnd(props.source) ? undefined : props.source.node.scope;
+    if (declared instanceof DeclaredQueue) declared.checkReader("a JMS bridge");
     const {
       name,
       target,

@@ -7,8 +7,9 @@ import type {
 import { listKeyArns } from "../../core/config/deployment/settings.ts";
 import { listDirectQueues } from "../../core/config/direct.ts";
 import { listDirectPeers } from "../../core/config/direct-peers.ts";
+import type { HomedQueue } from "../../core/config/homes.ts";
 import { hasLargeMessages } from "../../core/config/large-messages.ts";
-import type { BrokerDefinition } from "../../core/config/network.ts";
+import { type BrokerDefinition, getBrokerConfig } from "../../core/config/network.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
 import type { Destination } from "../../core/destination/destination.ts";
@@ -28,7 +29,14 @@ export type LocalAddresses = Addresses & {
   };
   /** The queues of peers that the broker's clients may send to directly. */
   readonly directTargets?: readonly DirectTarget[];
+  /** The network's FIFO queues that have a home. */
+  readonly homes?: readonly HomeAccess[];
 };
+
+export interface HomeAccess extends HomedQueue {
+  /** The home and its standby. A client at any broker reads the queue at one of them. */
+  readonly holders: readonly LocalAddresses[];
+}
 
 interface DirectTarget {
   readonly queue: Destination;
@@ -63,8 +71,27 @@ export interface Topology {
 
 /** @param brokers The network's brokers. Only their definitions name the peers' keys and queues. */
 export function getTopology(
-  unsortedConfig: BrokerConfig,
+  config: BrokerConfig,
   brokers: readonly BrokerDefinition[] = [],
+): Topology {
+  const topology = describeBroker(config, brokers);
+  if (!config.homes) return topology;
+  const network = { ...config, brokers, jmsBridges: [], warnings: [] };
+  const holders = brokers
+    .filter(({ id }) => config.homes?.some(({ home, standby }) => id === home || id === standby))
+    .map(({ id }) => describeBroker(getBrokerConfig(network, id), brokers).local);
+  const homes = config.homes.map((queue) => ({
+    ...queue,
+    holders: [queue.home, queue.standby].flatMap((id) =>
+      holders.filter(({ location }) => location.id === id),
+    ),
+  }));
+  return { ...topology, local: { ...topology.local, homes } };
+}
+
+function describeBroker(
+  unsortedConfig: BrokerConfig,
+  brokers: readonly BrokerDefinition[],
 ): Topology {
   const config = sortBrokerConfig(unsortedConfig);
   const { broker, connectors } = config;

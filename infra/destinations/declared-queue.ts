@@ -7,6 +7,7 @@ import type { DeclaredConsumer } from "../../core/config/declared-consumer.ts";
 import { type ExistingResource, findExisting } from "../../core/destination/existing.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { getRequestPermissions } from "../access/applications.ts";
+import { checkHoldsQueue } from "../access/homes.ts";
 import type { LocalAddresses } from "../config/topology.ts";
 import {
   createBrokerQueue,
@@ -116,8 +117,19 @@ export class DeclaredQueue extends BrokerDestination {
    */
   configureForLambda(timeoutSeconds: number, batchWindowSeconds = 0): void {
     const { name } = this.#props;
+    this.checkReader("a Lambda consumer");
     if (isFifoName(name)) warnOfFifoBatches(this, `queue ${name}`);
     this.prepareForBatches(timeoutSeconds, batchWindowSeconds);
+  }
+
+  /**
+   * Throws if the queue's home keeps all messages away from this SQS queue.
+   *
+   * @internal
+   */
+  checkReader(reader: string): void {
+    const { local, name } = this.#props;
+    checkHoldsQueue(local, local.location.id, { kind: "queue", name }, reader);
   }
 
   /**
@@ -149,7 +161,7 @@ export class DeclaredQueue extends BrokerDestination {
    * `spanmqMiddleware()` needs.
    *
    * @param consumer Receives batches of up to `batchSize` messages and may return `batchItemFailures`.
-   * @throws If the function is not in the broker's region.
+   * @throws If the function is not in the broker's region, or the queue's home is elsewhere.
    */
   addConsumer(
     consumer: IFunction,

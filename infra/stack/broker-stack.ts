@@ -12,6 +12,7 @@ import { findSqsRedrive } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
+import { checkHomeIsDeclared } from "../access/homes.ts";
 import type { BrokerBridge } from "../bridge/broker-bridge.ts";
 import { Deployment } from "../broker/deployment.ts";
 import { Feed } from "../broker/feed.ts";
@@ -225,6 +226,7 @@ export class BrokerStack extends BrokerStackBase {
         `queue ${name} is declared already: remove it from the network configuration, ` +
           "or pass its options in the first call to queue()",
       );
+    checkHomeIsDeclared(this.#topology.config, name);
     const declared =
       existing ??
       new DeclaredQueue(this.#destinations, this.#topology.local.queue(name), {

@@ -1,5 +1,6 @@
 import { Stack } from "aws-cdk-lib";
 import { AccountRootPrincipal, type Policy, Role } from "aws-cdk-lib/aws-iam";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
 import { brokerId } from "../../../core/ids.ts";
@@ -41,7 +42,7 @@ export function createDefaultRole(
 ): Principal | undefined {
   const all = templates
     .flatMap((template) => template.ofType("Custom::SpanMQBroker"))
-    .map(({ properties }) => getTopology(JSON.parse(properties.slice)));
+    .map(({ properties }) => toTopology(JSON.parse(properties.slice)));
   const topologies = all.filter(({ local }) => local.location.region === region);
   if (topologies.length === 0) return undefined;
   const [role, grant] =
@@ -62,6 +63,16 @@ export function createDefaultRole(
         .filter((arn) => /-journal-client-|:spanmq-bodies-/.test(arn)),
     }));
   return { caller: { role }, statements: [...statements, ...journalStatements] };
+}
+
+/** A template has no other broker's definition. Each home's grants come from its own template. */
+function toTopology(config: BrokerConfig): Topology {
+  const topology = getTopology(config);
+  const homes = config.homes?.map((queue) => {
+    const isHolder = config.broker === queue.home || config.broker === queue.standby;
+    return { ...queue, holders: isHolder ? [topology.local] : [] };
+  });
+  return { ...topology, local: { ...topology.local, homes: homes ?? [] } };
 }
 
 function grantAllDestinations(role: Role, { local }: Topology): void {
