@@ -26,11 +26,12 @@ export async function startAws(
   port: number,
   intercept: EndpointInterceptor = async (services) => services,
   onDeadLetter?: (line: string) => void,
+  depthLagSeconds?: number,
 ): Promise<EmbeddedAws> {
   const outages = new Outages();
   const functions = createLocalFunctions(undefined, outages);
   const sources = createEventSources();
-  const emulators = await startEmulators({ port, onDeadLetter, outages });
+  const emulators = await startEmulators({ port, onDeadLetter, depthLagSeconds, outages });
   const services = await startServices(functions, sources, port && port + 2, outages).catch(
     async (cause) => {
       await emulators.stop();

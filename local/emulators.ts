@@ -5,6 +5,7 @@ import { INVALID_MESSAGE_BODY_CHAR } from "../node_modules/fauxqs/dist/sqs/sqsTy
 import { supportLargeMessages } from "./messaging/bodies.ts";
 import { checkWriteConditions } from "./messaging/conditional-writes.ts";
 import { reportDeadLetters } from "./messaging/dead-letters.ts";
+import { delayQueueCounts } from "./messaging/depth-lag.ts";
 import { recordFairQueueGroups } from "./messaging/fair-queues.ts";
 import { applyOutages } from "./messaging/outages.ts";
 import { resolveQueuesByRegion } from "./messaging/queue-regions.ts";
@@ -34,10 +35,12 @@ export interface Emulators {
 export async function startEmulators({
   port = 0,
   onDeadLetter,
+  depthLagSeconds = 0,
   outages = new Outages(),
 }: {
   readonly port?: number;
   readonly onDeadLetter?: ((line: string) => void) | undefined;
+  readonly depthLagSeconds?: number | undefined;
   readonly outages?: Outages;
 } = {}): Promise<Emulators> {
   allowSupplementaryCharacters();
@@ -59,6 +62,8 @@ export async function startEmulators({
   );
   try {
     const dynamodb = await listen(database, port && port + 1);
+    const stopSampling =
+      depthLagSeconds > 0 ? delayQueueCounts(stores.sqsStore, depthLagSeconds * 1_000) : undefined;
     return {
       sqs: messaging,
       sns: messaging,
@@ -68,7 +73,10 @@ export async function startEmulators({
         stores.s3Store.createBucket(name);
         if (region) bucketRegions.set(name, region);
       },
-      stop: async () => void (await Promise.all([fauxqs.close(), close(database)])),
+      async stop() {
+        stopSampling?.();
+        await Promise.all([fauxqs.close(), close(database)]);
+      },
     };
   } catch (cause) {
     await fauxqs.close();

@@ -91,9 +91,10 @@ export async function startNetwork(
       : parseNetworkOrThrow(configuration, accountId);
   const network = overrideSubscriptionGrace(useLocalAccount(configured), subscriptionGraceSeconds);
   const handlers = checkHandlers(handlerOptions, network);
+  const depthLagSeconds = getAssumedDepthLagSeconds(options);
   setLocalLogLevel(logLevel);
   progress(`synthesising ${network.brokers.length} stacks`);
-  const stacks = synthesise(network, { timeoutSeconds }, undefined, handlers);
+  const stacks = synthesise(network, { timeoutSeconds }, depthLagSeconds, handlers);
   const brokersByStack = new Map(
     network.brokers.map(({ id }) => [stackName(network.network, id), id]),
   );
@@ -145,6 +146,15 @@ function openStateStores({ network, brokers }: Network, runtime: Runtime): State
       now: Date.now,
     }),
   );
+}
+
+/** Returns the lag that the brokers allow for. Even exact counts need a second for sends to end. */
+function getAssumedDepthLagSeconds({ depthLagSeconds = 0 }: NetworkOptions): number {
+  if (!Number.isInteger(depthLagSeconds) || depthLagSeconds < 0 || depthLagSeconds > 60)
+    throw new RangeError(
+      `depthLagSeconds must be a whole number from 0 to 60, not ${depthLagSeconds}.`,
+    );
+  return Math.max(depthLagSeconds, 1);
 }
 
 function overrideSubscriptionGrace(network: Network, seconds: number | undefined): Network {

@@ -21,6 +21,8 @@ export interface RuntimeOptions {
   readonly prepare?: (clientsFor: (region: string) => Clients) => Promise<void>;
   /** Receives one line for each message that enters a dead-letter queue. */
   readonly onDeadLetter?: (line: string) => void;
+  /** How old the queues' message counts are, from 0 to 60. On AWS they can lag by 60. @default 0 */
+  readonly depthLagSeconds?: number;
   /** Called after each stack is deployed. */
   readonly onStack?: (stack: Stack) => void;
 }
@@ -55,7 +57,7 @@ export async function startRuntime(
   options: RuntimeOptions = {},
 ): Promise<RuntimeWithOutages> {
   const { port = 0, before, tick = true, load = loadHandler, prepare, onStack } = options;
-  const aws = await startAws(port, before, options.onDeadLetter);
+  const aws = await startAws(port, before, options.onDeadLetter, options.depthLagSeconds);
   const runningStacks = new Map<string, RunningStack>();
   const pollerFailures: Failure[] = [];
   let stopping: Promise<void> | undefined;

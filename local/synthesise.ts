@@ -13,8 +13,8 @@ import { readStack, type Stack } from "./template/template.ts";
 /**
  * Synthesises a network's stacks in deployment order, without bundling the functions.
  *
- * @param depthLagSeconds The emulator's message counts do not lag as those of SQS do, so one second
- *   is enough to trust that a queue is empty.
+ * @param depthLagSeconds How long the brokers wait before they trust that a queue is empty. One
+ *   second is enough unless the emulator's counts are made to lag.
  */
 export function synthesise(
   network: Network,

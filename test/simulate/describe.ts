@@ -9,10 +9,12 @@ export function describeScenario(
 ): readonly string[] {
   const { network, faults, faultsFromTheStart, subscriptionLagMs, before, steps, quietSends } =
     scenario;
+  const { depthLagMs = 0 } = scenario.depthLag ?? {};
   const faultList =
     [
       ...faults,
       ...(subscriptionLagMs > 0 ? [`subscriptions take ${subscriptionLagMs} ms`] : []),
+      ...(depthLagMs > 0 ? [`queue counts lag by up to ${depthLagMs} ms`] : []),
     ].join(", ") || "nothing";
   return [
     ...Object.entries(network.brokers).map(

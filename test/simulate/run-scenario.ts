@@ -24,7 +24,7 @@ const convergenceMinutes = 30;
 export async function runScenario(
   scenario: Scenario,
 ): Promise<{ readonly recording: Recording; readonly faultCounts: FaultCounts }> {
-  const { network, seed, faults, faultsFromTheStart, subscriptionLagMs } = scenario;
+  const { network, seed, faults, faultsFromTheStart, subscriptionLagMs, depthLag } = scenario;
   const injector = createFaultInjector(createSeededRandom(seed), createCoverageKeys(scenario));
   const links = listLinks(network);
   /** Lists the links between two brokers, or all links of one broker. */
@@ -45,7 +45,12 @@ export async function runScenario(
   };
   const disturbance = recordLinkSends(counting, () => now());
   if (faultsFromTheStart) injector.begin();
-  const net = await simulate(network, { disturbance, subscriptionLagMs, startupMs: 0 });
+  const net = await simulate(network, {
+    disturbance,
+    subscriptionLagMs,
+    ...depthLag,
+    startupMs: 0,
+  });
   now = net.now;
   const harness = createHarness(
     net,

@@ -1,4 +1,5 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import type { DepthLag } from "../support/memory/depth-lag.ts";
 import type { SendTimeout } from "../support/simulator/disturbance.ts";
 import type { FaultName } from "./faults.ts";
 import type { Properties } from "./model/selectors.ts";
@@ -55,6 +56,7 @@ export interface Scenario {
   /** Whether faults start at the first deployment, instead of after the network first converges. */
   readonly faultsFromTheStart: boolean;
   readonly subscriptionLagMs: number;
+  readonly depthLag?: DepthLag;
   /** Setup steps. */
   readonly before: readonly Step[];
   readonly steps: readonly Step[];

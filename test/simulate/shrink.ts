@@ -40,6 +40,7 @@ function* smallerThan(scenario: Scenario): Generator<Scenario> {
   const { faults, steps, before, quietSends, network } = scenario;
   if (faults.length > 0 || scenario.subscriptionLagMs > 0)
     yield { ...scenario, faults: [], subscriptionLagMs: 0 };
+  if (scenario.depthLag?.depthLagMs) yield { ...scenario, depthLag: {} };
   for (const less of withoutParts(steps)) yield { ...scenario, steps: less };
   for (const id of Object.keys(network.brokers)) yield* withoutBroker(scenario, id);
   for (const less of withoutParts(before)) yield { ...scenario, before: less };

@@ -1,5 +1,6 @@
 import { createPicks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import { faultNames } from "../faults.ts";
 import { listLinks } from "../features.ts";
 import type { Scenario, Step } from "../scenario.ts";
@@ -17,7 +18,8 @@ export function generateScenario(seed: number): Scenario {
   );
   const faultsFromTheStart = picks.chance("from the start", 0.2);
   const subscriptionLagMs = picks.pick("lag", [0, 0, 1_000, 10_000]);
-  const scenario = { seed, faults, faultsFromTheStart, subscriptionLagMs, ...drawn };
+  const depthLag = drawDepthLag(seed);
+  const scenario = { seed, faults, faultsFromTheStart, subscriptionLagMs, depthLag, ...drawn };
   return hasDurableDemand(drawn) ? withPredictableDurables(scenario) : scenario;
 }
 

@@ -1,5 +1,6 @@
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import { echoRequests, listTemporaryResources } from "../../support/simulator/replies.ts";
@@ -46,6 +47,7 @@ export async function runRequestScenario(
   // A replier that handled one request twice would rightly send two replies.
   const net = await simulate(network, {
     disturbance: { ...faults, handlers: () => 1 },
+    ...drawDepthLag(seed),
     startupMs: 0,
   });
   now = net.now;

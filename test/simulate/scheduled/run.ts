@@ -1,5 +1,6 @@
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import { type ProducedFields, simulate } from "../../support/simulator/network.ts";
 import {
   cancelScheduled,
@@ -49,7 +50,11 @@ export async function runScheduledScenario(scenario: ScheduledScenario): Promise
   let now = (): number => 0;
   const faults = createScheduledFaults(injector, () => now());
   const handlers: typeof faults.handlers = (records, at) => (at ? faults.handlers(records, at) : 1);
-  const net = await simulate(network, { disturbance: { ...faults, handlers }, startupMs: 0 });
+  const net = await simulate(network, {
+    disturbance: { ...faults, handlers },
+    ...drawDepthLag(seed),
+    startupMs: 0,
+  });
   now = net.now;
   const deliveries = await recordDeliveries(net, consumerAt, ...destinations);
   await net.run(4 * minuteMs);

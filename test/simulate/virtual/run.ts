@@ -1,5 +1,6 @@
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import type { Violation } from "../check.ts";
@@ -49,7 +50,12 @@ export async function runVirtualScenario(
   ]);
   let now = (): number => 0;
   const disturbance = createVirtualFaults(injector, () => now());
-  const net = await simulate(network, { disturbance, startupMs: 0, conditionsAffectSns: true });
+  const net = await simulate(network, {
+    disturbance,
+    ...drawDepthLag(seed),
+    startupMs: 0,
+    conditionsAffectSns: true,
+  });
   now = net.now;
 
   const clients = new Map<SimulatedClient, Consumer>();
