@@ -19,7 +19,7 @@ import { createQueueDepths } from "../aws/sqs/depths.ts";
 import { createProbeSender } from "../aws/sqs/probes.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
 import { createControlHandler } from "./control.ts";
-import { type BrokerEnvironment, readEnvironment } from "./environment/broker.ts";
+import { type BrokerEnvironment, readDepthLagMs, readEnvironment } from "./environment/broker.ts";
 import type { FaultMonitor } from "./health/monitor.ts";
 import { explainBrokerRetries } from "./health/retries.ts";
 import { createHealthCheck } from "./health/tick.ts";
@@ -35,14 +35,16 @@ import { createFaultGauge, createHealthObserver } from "./telemetry/health.ts";
  */
 export async function create(env: Environment) {
   const { monitor, environment } = monitorBrokerFunction(readEnvironment(env), "control");
+  const depthLagMs = readDepthLagMs({ SPANMQ_DEPTH_LAG_SECONDS: "60", ...env });
   return monitor.watch(() =>
-    createHandler(environment, monitor, env.SPANMQ_HEALTH_ALARM === "true"),
+    createHandler(environment, monitor, depthLagMs, env.SPANMQ_HEALTH_ALARM === "true"),
   );
 }
 
 async function createHandler(
   environment: BrokerEnvironment,
   monitor: FaultMonitor,
+  depthLagMs: number,
   hasAlarm: boolean,
 ) {
   const { setup, network, broker, own } = environment;
@@ -80,6 +82,7 @@ async function createHandler(
       onError: (error) => sinks.log("warn", "lambda-discovery-failed", { why: String(error) }),
     }),
     depths: createQueueDepths(addressResolver, sqs),
+    depthLagMs,
     // Invokes the dispatch function to reroute waiting messages. That function has the same name as
     // its role.
     drains: createDrainInvoker(lambda, own.dispatchRole),

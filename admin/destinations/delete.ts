@@ -77,7 +77,10 @@ async function countWaiting(
   );
 }
 
-/** Counts into `result`. A purge would also take the messages that arrive in the next minute. */
+/**
+ * Counts into `result`. A purge would also take the messages that arrive in the next minute. The scan
+ * runs even if the count is zero, because the count may not show recent messages.
+ */
 async function emptyQueue(
   broker: AdminBroker,
   destination: Destination,
@@ -85,7 +88,6 @@ async function emptyQueue(
   { maxMessages, sentBefore }: Allowance,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  if (maxMessages === 0) return;
   const queue = broker.addresses.queueOf({ to: "queue", destination });
   const scan = new QueueScan(broker.sqs, queue.url);
   const journal = createJournal(broker);

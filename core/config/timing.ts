@@ -21,3 +21,17 @@ export const maxClockSkewMs = 3_600_000;
 export function getMaxBatchingSeconds(batchWindowSeconds: number): number {
   return batchWindowSeconds === 0 ? 0 : Math.max(batchWindowSeconds, 20);
 }
+
+/** How far SQS's message counts can lag. A deployment may configure another `depthLagMs`. */
+export const awsDepthLagMs = 60_000;
+
+/**
+ * Returns how long after routing has stopped using a queue a count of zero proves it empty. Cached
+ * views expire, the last invocation that used one ends, and its sends then reach the count.
+ */
+export function getCountSettleMs(limits: {
+  readonly handlerTimeoutMs: number;
+  readonly depthLagMs: number;
+}): number {
+  return viewPropagationMs + limits.handlerTimeoutMs + limits.depthLagMs;
+}

@@ -73,6 +73,7 @@ export class Functions extends Construct {
         ...getExistingPermissions(topology, "control"),
         ...getHealthCheckPermissions(topology),
       ],
+      environment: { SPANMQ_DEPTH_LAG_SECONDS: String(getDepthLagSeconds(this)) },
     });
     this.deployment = createBrokerFunction(this, "Deployment", config, {
       memorySize: 256,

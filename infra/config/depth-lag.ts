@@ -1,13 +1,14 @@
 import type { Construct } from "constructs";
+import { awsDepthLagMs } from "../../core/config/timing.ts";
 
 const contextKey = "spanmq:depthLagSeconds";
-const awsLagSeconds = 60;
+const awsLagSeconds = awsDepthLagMs / 1_000;
 /** The deployment handler must fit several such waits into its 14-minute timeout. */
 const maxLagSeconds = 120;
 
 /**
- * Returns how long SQS's approximate message counts may be out of date. The deployment handler
- * waits this long before it trusts that a queue is empty. On an emulator, shorten the wait with
+ * Returns how long SQS's approximate message counts may be out of date. A broker's functions
+ * wait this long before they trust that a queue is empty. On an emulator, shorten the wait with
  * `cdk deploy -c spanmq:depthLagSeconds=1`.
  */
 export function getDepthLagSeconds({ node }: Construct): number {

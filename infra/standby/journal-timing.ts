@@ -1,7 +1,7 @@
 import type { Construct } from "constructs";
 import { getDepthLagSeconds } from "../config/depth-lag.ts";
 
-/** A job waits 30 seconds for records that are on their way, so the sum must not exceed that. */
+/** A job allows 30 seconds for a record to be written, so the sum must not exceed that. */
 export interface JournalTiming {
   /** Brokers' records become visible together at this interval, or at once if it is 0. */
   readonly burstSeconds: number;

@@ -112,6 +112,12 @@ describe("deleteDestination", () => {
     expect(steps).toEqual(["delete m0,m1", "delete-destination"]);
   });
 
+  test("refuses a queue whose count does not show its message yet", async () => {
+    const { remove, steps } = await setUp({ held: 1, counted: 0 });
+    await expect(remove()).rejects.toThrow("more messages than were counted");
+    expect(steps).toEqual([]);
+  });
+
   const target = { to: "queue", destination: toDestination("queue://typo") };
   test.for<[string, Parameters<typeof setUp>[0]]>([
     ["declared", { name: "declared" }],

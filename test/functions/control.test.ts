@@ -49,6 +49,7 @@ async function setUpHandler({ configured = true, buries = true } = {}) {
       stateStore,
       counters: stateStore,
       table: stateStore,
+      depthLagMs: 0,
       handlerTimeoutMs: 60_000,
       clock: () => 1_000_000,
       peers: createMemoryPeerDemand(new Map()),

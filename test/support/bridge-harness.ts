@@ -16,6 +16,7 @@ import type { SendResult } from "../../core/ports/send.ts";
 import { sha256 } from "./hash.ts";
 import { createIdSequence } from "./id-sequence.ts";
 import { createBatchingMemoryAudit } from "./memory/audit.ts";
+import type { DepthLag } from "./memory/depth-lag.ts";
 import { createMemoryQueues } from "./memory/queues.ts";
 import { createMemoryTopics } from "./memory/topics.ts";
 import { Crash, type Disturbance, noDisturbance } from "./simulator/disturbance.ts";
@@ -44,6 +45,7 @@ export interface BridgeHarnessOptions extends Partial<JmsBridge> {
     Disturbance,
     "handlers" | "batchSize" | "received" | "died" | "deletes" | "skew"
   >;
+  readonly depthLag?: DepthLag;
   /** Wraps the ports for each invocation, to inject lost responses or crashes. */
   readonly wrapInvocation?: (ports: BridgePorts) => BridgePorts;
 }
@@ -61,6 +63,7 @@ export function createBridgeHarness({
   subscribers,
   fifo = false,
   disturbance = noDisturbance,
+  depthLag,
   wrapInvocation = (ports) => ports,
   ...options
 }: BridgeHarnessOptions = {}) {
@@ -78,7 +81,7 @@ export function createBridgeHarness({
     /** How many more port calls return before the handler crashes. */
     crashAfter: Number.POSITIVE_INFINITY,
   };
-  const queues = createMemoryQueues(() => world.now, createIdSequence("id"));
+  const queues = createMemoryQueues(() => world.now, createIdSequence("id"), depthLag);
   for (const name of [
     sourceName,
     "target",
@@ -130,6 +133,11 @@ export function createBridgeHarness({
       ),
   });
 
+  const countMessages = (queue: string): number => {
+    const { visible = 0, inFlight = 0, delayed = 0 } = queues.approximateDepth(queue) ?? {};
+    return visible + inFlight + delayed;
+  };
+
   const ports: BridgePorts = {
     bridge: {
       name: "audit",
@@ -141,8 +149,8 @@ export function createBridgeHarness({
     },
     store: createMemoryStore(),
     queueInfo: {
-      countWaiting: async () => queues.peek(sourceName).length,
-      countParked: async () => queues.peek("undelivered").length,
+      countWaiting: async () => countMessages(sourceName),
+      countParked: async () => countMessages("undelivered"),
       readMaxReceiveCount: async () => maxReceiveCount,
     },
     source,

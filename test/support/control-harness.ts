@@ -32,6 +32,7 @@ export async function createControlHarness(overrides: Partial<BrokerConfig> = {}
     events: ports.events,
     stateStore,
     counters: stateStore,
+    depthLagMs: 0,
     handlerTimeoutMs: 60_000,
     clock: () => clock.now,
     table: stateStore,

@@ -90,13 +90,16 @@ export async function adoptResource(
  * destination, so neither a rollback nor the removal of the declaration loses messages.
  */
 export async function releaseResource(
-  { stateStore, inventory, depths }: DynamicResourcePorts,
+  { stateStore, inventory, depths, sleep, depthLag }: DynamicResourcePorts,
   resource: DynamicResource,
 ): Promise<void> {
   const broker = await readBrokerRecord(stateStore);
   if (broker && broker.closing === undefined) return;
   // After a failed first deployment, no teardown has counted the messages.
-  if (!broker && resource.service === "sqs" && (await depths.messagesIn(resource.name)) > 0) return;
+  if (!broker && resource.service === "sqs") {
+    await sleep(depthLag);
+    if ((await depths.messagesIn(resource.name)) > 0) return;
+  }
   await inventory.remove(resource);
 }
 

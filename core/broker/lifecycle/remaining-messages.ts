@@ -19,21 +19,34 @@ const maxPolls = 5;
 const minPollIntervalMs = 1_000;
 
 /**
- * Lists the queues that still hold messages. Call it at least `depthLag` after the last send.
+ * Lists the queues that still hold messages. Call it at least `depthLag` after asking the senders
+ * to stop.
  *
- * Dispatch's input queues are read before its output queues. In the opposite order, a message that
- * moves between the two readings would be missed.
+ * A message that has just left one of dispatch's input queues may not show in any count. The output
+ * queues are therefore read last, once two readings `depthLag` apart have found the inputs empty.
+ * The second reading also sees what the senders sent while they were stopping.
  */
 export async function countRemainingMessages(
   ports: CountPorts,
   { fed: inputQueues, resting: outputQueues }: StackQueues,
 ): Promise<readonly NonEmptyQueue[]> {
-  let busyInputs = await findNonEmptyQueues(ports, inputQueues);
-  for (let poll = 1; busyInputs.length > 0 && poll < maxPolls; poll += 1) {
-    await ports.sleep(Math.max(ports.depthLag, minPollIntervalMs));
-    busyInputs = await findNonEmptyQueues(ports, inputQueues);
-  }
+  const busyInputs = inputQueues.length > 0 ? await waitUntilEmpty(ports, inputQueues) : [];
   return [...busyInputs, ...(await findNonEmptyQueues(ports, outputQueues))];
+}
+
+/** Returns nothing after two empty readings in a row, or else the last reading with messages. */
+async function waitUntilEmpty(
+  ports: CountPorts,
+  queues: readonly string[],
+): Promise<readonly NonEmptyQueue[]> {
+  let previous = await findNonEmptyQueues(ports, queues);
+  for (let poll = 2; ; poll += 1) {
+    await ports.sleep(Math.max(ports.depthLag, minPollIntervalMs));
+    const latest = await findNonEmptyQueues(ports, queues);
+    const busy = latest.length > 0 ? latest : previous;
+    if (busy.length === 0 || poll === maxPolls) return busy;
+    previous = latest;
+  }
 }
 
 /** Reads each queue's approximate message count once. */

@@ -11,13 +11,13 @@ import { planUpgrade } from "../control/maintenance/upgrade.ts";
 import { brokerFeatures } from "../features.ts";
 import { findScheduled } from "../schedule/store.ts";
 import { updateBrokerRecord } from "../state/broker-record.ts";
-import { readBrokerRecord } from "../state/rows.ts";
+import { destinationRows, readBrokerRecord } from "../state/rows.ts";
 import { type BodyGuardPorts, findBodyRejection } from "./body-guard.ts";
 import { type DirectRoutePorts, findOpenDirectRoutes } from "./direct-routes.ts";
 import { describeBlockedUpdate } from "./errors.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
 import type { RunningLink } from "./running-links.ts";
-import { listOwnedQueues } from "./stack-queues.ts";
+import { listOwnedQueues, listReplacedQueues } from "./stack-queues.ts";
 import { findStandbyRejection, listProtected } from "./standby-guard.ts";
 import { findUpdateBlockers, type UpdateBlockers } from "./teardown.ts";
 
@@ -65,6 +65,7 @@ export async function updateBroker(
       await findUpdateBlockers(ports, before, config, addresses),
     );
   if (rejection !== undefined) return rejection;
+  const replaced = before ? await listUsedReplacedQueues(ports, before, config, addresses) : [];
   try {
     await storeConfiguration(ports, config, await ports.key.ensure(), ports.clock());
   } catch (error) {
@@ -75,20 +76,22 @@ export async function updateBroker(
   if (!before || config.removalPolicy === "destroy") return undefined;
   return describeBlockedUpdate(
     config.broker,
-    await findLateSends(ports, before, config, addresses),
+    await findLateSends(ports, before, config, replaced, addresses),
   );
 }
 
-/** Checks the queues that the deployment deletes, once the new configuration is in effect. */
+/** Checks the queues that the deployment deletes or replaces, once the new configuration is in effect. */
 async function findLateSends(
   ports: UpdatePorts,
   before: BrokerConfig,
   after: BrokerConfig,
+  replaced: readonly string[],
   addresses: Addresses,
 ): Promise<UpdateBlockers> {
   const kept = listOwnedQueues(after);
   const deleted = listOwnedQueues(before).filter((name) => !kept.includes(name));
-  if (deleted.length === 0) return { running: [], left: [] };
+  const unread = new Set([...deleted.map(addresses.queue), ...replaced]);
+  if (unread.size === 0) return { running: [], left: [] };
   // Wait for cached routing tables to expire, and for the last invocation that used them to end.
   await ports.sleep(ports.handlerTimeoutMs + viewPropagationMs);
   const running: RunningLink[] = [];
@@ -96,7 +99,21 @@ async function findLateSends(
     running.push(...(await findOpenDirectRoutes(ports, after, { kind: "queue", name })));
   // Wait for clients' routes to expire, and for SQS's approximate counts to catch up.
   await ports.sleep(getDirectSendLagMs(before) + ports.depthLag);
-  return { running, left: await findNonEmptyQueues(ports, deleted.map(addresses.queue)) };
+  return { running, left: await findNonEmptyQueues(ports, [...unread]) };
+}
+
+/** Leaves out the names that the broker has never had a queue for, so that they cause no wait. */
+async function listUsedReplacedQueues(
+  { stateStore }: UpdatePorts,
+  before: BrokerConfig,
+  after: BrokerConfig,
+  addresses: Addresses,
+): Promise<string[]> {
+  const replaced = listReplacedQueues(before, after, addresses);
+  if (replaced.length === 0) return [];
+  return (await destinationRows(stateStore).list())
+    .map(({ value }) => addresses.resourceName(value.destination))
+    .filter((name) => replaced.includes(name));
 }
 
 function losesTopicFeeds(before: BrokerConfig, after: BrokerConfig): boolean {

@@ -11,7 +11,7 @@ import type { SendReport } from "./send.ts";
 
 const saveIntervalMs = 1_000;
 /** A record is delayed for up to 9 seconds, and Lambda holds it for up to 20 to fill a batch. */
-const maxSettleMs = 30_000;
+const maxRecordDelayMs = 30_000;
 const minPatienceMs = 5_000;
 
 /** The job that one step works on. `save` writes its changes to the job's row. */
@@ -98,21 +98,24 @@ export async function foldForJob(job: Job): Promise<boolean> {
 /**
  * Checks queues once per step. Returns their message count when they are empty, or when it has
  * stopped falling, because a running primary keeps filling them. Until then it returns `undefined`.
+ * No count ends the wait before it can include everything that was sent when the wait began.
  */
 export async function waitForQueues(
   job: Job,
   queues: readonly string[],
   patienceMs: number = minPatienceMs,
 ): Promise<number | undefined> {
-  const { context } = job;
+  const { context, request } = job;
   const counts = await Promise.all(queues.map((queue) => context.queues.count(queue)));
   const count = counts.reduce((sum, each) => sum + each, 0);
   const now = context.clock();
-  const previous = job.state.wait ?? { since: now, lowest: count, lowestAt: now };
-  const wait = count < previous.lowest ? { ...previous, lowest: count, lowestAt: now } : previous;
+  const previous = job.state.wait ?? { since: now, lowest: Number.MAX_SAFE_INTEGER, lowestAt: now };
+  const recordDelayMs = Math.min(context.depthLagMs, maxRecordDelayMs);
+  // A dry run only estimates, so it does not hold up the operator for the whole lag.
+  const isSettled = now - previous.since >= (request.isDryRun ? recordDelayMs : context.depthLagMs);
+  const hasFallen = isSettled && count < previous.lowest;
+  const wait = hasFallen ? { ...previous, lowest: count, lowestAt: now } : previous;
   job.remember({ wait });
-  const settleMs = Math.min(context.depthLagMs, maxSettleMs);
-  const isOver =
-    count === 0 ? now - wait.since >= settleMs : now - wait.lowestAt >= settleMs + patienceMs;
-  return isOver ? count : undefined;
+  const hasStalled = now - wait.lowestAt >= recordDelayMs + patienceMs;
+  return isSettled && (count === 0 || hasStalled) ? count : undefined;
 }

@@ -1,3 +1,4 @@
+import { awsDepthLagMs } from "../../config/timing.ts";
 import { getBackOffSeconds, maxSqsDelaySeconds } from "../../delivery/back-off.ts";
 import { clockSkewMarginMs } from "../../delivery/claim.ts";
 import { dayMs } from "../../delivery/retention.ts";
@@ -105,8 +106,9 @@ async function keepSourceOff(
       ...result,
       delaySeconds: await postpone(ports, received, getRetryDelaySeconds(ports.bridge), now),
     };
+  const countedAt = now - awsDepthLagMs; // A count of zero may be this old.
   if ((await ports.queueInfo.countParked()) === 0)
-    return { ...result, delaySeconds: getSecondsUntilSenderEnds(ports, received, now) };
+    return { ...result, delaySeconds: getSecondsUntilSenderEnds(ports, received, countedAt) };
   return { ...result, delaySeconds: await postpone(ports, received, maxSqsDelaySeconds, now) };
 }
 

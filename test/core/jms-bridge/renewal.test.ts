@@ -57,6 +57,19 @@ describe("an outage longer than the SQS retention period", () => {
     expect(await endOutage()).toEqual(allDeliveredOnce);
   });
 
+  test("loses nothing that a bridge parked before it failed, while counts lag", async () => {
+    const bridge = createBridgeHarness({ maxRetries: 1, depthLag: { depthLagMs: minuteMs } });
+    const { world, ports, runUntil, bodies } = bridge;
+    Object.assign(ports, { handlerTimeoutMs: 30_000 });
+    world.getTargetBehaviour = () => "denies";
+    bridge.send("last");
+    await bridge.poll();
+    const endsAt = world.now + 15 * dayMs;
+    await runUntil(endsAt);
+    world.now = endsAt;
+    expect(bodies("undelivered")).toEqual(["last"]);
+  });
+
   test("creates no duplicate if the delete after a renewal fails", async () => {
     const { ports, bodies, untilDay, endOutage, allDeliveredOnce } = await startOutage(3);
     const { parked } = ports;

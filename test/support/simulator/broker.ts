@@ -135,6 +135,7 @@ export function createSimulatedBroker(
     counters: stateStore,
     table: stateStore,
     peers,
+    depthLagMs: cloud.queues.depthLagMs,
     handlerTimeoutMs,
     clock: cloud.now,
   };

@@ -1,4 +1,4 @@
-import { viewPropagationMs } from "../../../config/timing.ts";
+import { getCountSettleMs } from "../../../config/timing.ts";
 import { getInboxName } from "../../../destination/temporary.ts";
 import type { DrainResult } from "../../../model/events.ts";
 import { listExpiredOwnerQueues } from "../../../ownership/consumers.ts";
@@ -105,19 +105,8 @@ async function deleteClientQueues(
 }
 
 /**
- * Returns how long a private queue must stay empty before it is deleted. The period outlasts the
- * visibility timeout, and any dispatch invocation that still sends to the queue because of a cached
- * routing table.
- */
-function getRequiredEmptyPeriodMs({
-  handlerTimeoutMs,
-}: Pick<ControlPorts, "handlerTimeoutMs">): number {
-  return Math.max(minEmptyPeriodMs, viewPropagationMs + handlerTimeoutMs);
-}
-
-/**
  * Deletes a departed consumer's private queue once drains have found it empty for long enough that
- * unacknowledged messages would have reappeared.
+ * unacknowledged messages would have reappeared, and that its count includes the last send.
  *
  * Crash window: the drain record is deleted last, so a redelivered result repeats every step.
  */
@@ -129,18 +118,21 @@ export async function handlePrivateQueueDrained(
   if (target.to !== "private") return;
   const { stateStore, resources } = ports;
   const drain = await drainRows(stateStore).read(getBacklogKey(target));
-  if (
-    drain?.value.emptySince === undefined ||
-    now - drain.value.emptySince < getRequiredEmptyPeriodMs(ports)
-  )
-    return;
+  if (!drain) return;
+  const { emptySince, ...withoutEmptySince } = drain.value;
+  if (emptySince === undefined) return;
   // A private queue's name starts with its connection's id.
   const [connection = ""] = target.queue.split(".", 1);
   const stored = await connectionRows(stateStore).read(connection);
   const isOrphan =
     stored === undefined ||
     findOrphanedQueues(stored.value, now).some(({ queue }) => queue === target.queue);
-  if (!isOrphan) return; // The consumer has resumed.
+  if (!isOrphan) {
+    // Dispatch may use the queue again, so this scan must not count towards a later deletion.
+    await drainRows(stateStore).write(drain.id, withoutEmptySince, drain);
+    return;
+  }
+  if (now - emptySince < Math.max(minEmptyPeriodMs, getCountSettleMs(ports))) return;
   // Messages that the consumer postponed stay invisible for longer.
   if ((await ports.depths.read(target)).all > 0) return;
   if (stored) {

@@ -1,3 +1,4 @@
+import { awsDepthLagMs } from "../../../config/timing.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { DrainResult } from "../../../model/events.ts";
@@ -26,10 +27,16 @@ export async function includeHiddenMessages(
   if (!isFifoBacklog(queue) || !complete || (await hasConsumers(ports, queue))) return result;
   const { all: depth } = await ports.depths.read(queue);
   if (depth <= left) return result;
+  if (left > 0) {
+    // The depth may still include the moved messages. Unless a later scan corrects it, direct sends
+    // would go unnoticed until they exceed that depth.
+    const recount = moved > 0 && { dueAt: Math.min(dueAt, now + awsDepthLagMs) };
+    return { ...result, left: depth, ...recount };
+  }
   // If the drain moved messages, the depth may only be lagging, so check again sooner.
   const retryAt = now + (moved > 0 ? rejectedRetryMs : minuteMs);
   // A scan that saw none of the remaining messages cannot know when they are due, so set a retry.
-  return { ...result, left: depth, ...(left === 0 && { dueAt: Math.min(dueAt, retryAt) }) };
+  return { ...result, left: depth, dueAt: Math.min(dueAt, retryAt) };
 }
 
 /** Whether the queue's view lists local consumers that read it directly. */

@@ -1,5 +1,5 @@
 import type { BrokerConfig, NetworkConnector } from "../../../config/broker-config.ts";
-import { getMaxBatchingSeconds, viewPropagationMs } from "../../../config/timing.ts";
+import { getCountSettleMs, getMaxBatchingSeconds } from "../../../config/timing.ts";
 import type { LinkRecord } from "../../../link/link.ts";
 import { decideRemoval } from "../../../link/removal.ts";
 import { listUndeliveredQueues } from "../../backlog/queues.ts";
@@ -12,17 +12,14 @@ import { listTopicsSubscribedByLink } from "../subscriptions/apply.ts";
  * receiver once the link has stopped, and the receiver keeps its inbound queue until then.
  */
 export async function checkLinkRemoval(
-  {
-    stateStore,
-    depths,
-    handlerTimeoutMs,
-  }: Pick<ControlPorts, "stateStore" | "depths" | "handlerTimeoutMs">,
+  ports: Pick<ControlPorts, "stateStore" | "depths" | "depthLagMs" | "handlerTimeoutMs">,
   { deployment }: BrokerConfig,
   { link, fifo, removed = false }: NetworkConnector,
   { removal: previous, ...record }: LinkRecord,
   now: number,
 ): Promise<LinkRecord> {
   if (!removed) return record;
+  const { stateStore, depths, handlerTimeoutMs } = ports;
   const queues = listUndeliveredQueues({ link, ...(fifo && { fifo }) });
   const [queueDepths, topics] = await Promise.all([
     Promise.all(queues.map(depths.read)),
@@ -33,7 +30,7 @@ export async function checkLinkRemoval(
   // one more, and follows the stored routing decision, which may still name this link.
   // A batching window lengthens the visibility timeout, and then delays the retry.
   const batchingMs = 1_000 * getMaxBatchingSeconds(deployment?.batchWindowSeconds ?? 0);
-  const quietPeriodMs = 7 * handlerTimeoutMs + 2 * batchingMs + viewPropagationMs;
+  const quietPeriodMs = 6 * handlerTimeoutMs + 2 * batchingMs + getCountSettleMs(ports);
   return {
     ...record,
     removal: decideRemoval(

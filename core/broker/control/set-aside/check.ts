@@ -1,4 +1,8 @@
-import { maxHandlerTimeoutMs, viewPropagationMs } from "../../../config/timing.ts";
+import {
+  getCountSettleMs,
+  maxHandlerTimeoutMs,
+  viewPropagationMs,
+} from "../../../config/timing.ts";
 import type { DrainResult } from "../../../model/events.ts";
 import type { BrokerRecord, DrainRecord, SetAsideEntry } from "../../../model/records.ts";
 import type { SetAsideQueue } from "../../../routing/plan.ts";
@@ -23,8 +27,6 @@ import { closeSetAside, openSetAside, removeEntry, writeOpenEntry } from "./entr
 
 /** An unused queue stays open for two of the longest redelivery delays. */
 const maxUnusedMs = 3_600_000;
-/** After this long, every send to a closing queue has ended and shows in its depth. */
-const closingMs = viewPropagationMs + maxHandlerTimeoutMs + 60_000;
 /** A drain moves this many messages in seconds, so newer ones can wait at their source. */
 const maxDepthForClosing = 1_000;
 
@@ -52,6 +54,7 @@ export async function checkSetAside(
 
   if (depth.all > 0 || (isFifoBacklog(queue) && (await hasBacklog(ports, queue))))
     return startDrainIfDue(ports, queue, record, now);
+  const closingMs = getCountSettleMs({ ...ports, handlerTimeoutMs: maxHandlerTimeoutMs });
   if (entry.closingAt !== undefined)
     return now - entry.closingAt >= closingMs ? removeEntry(stateStore, entry) : undefined;
   const unusedSince = Math.max(entry.requestedAt, record.reading?.since ?? now);

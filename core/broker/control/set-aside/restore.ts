@@ -1,4 +1,5 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { getCountSettleMs } from "../../../config/timing.ts";
 import { dayMs } from "../../../delivery/retention.ts";
 import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
 import { toPhysicalName } from "../../../destination/physical-name.ts";
@@ -31,8 +32,14 @@ export async function checkRestoredSetAside(
     if (target) targets.push(target);
     else await reportUnidentified(ports, name, now);
   }
+  // Nothing else watches an unlisted queue, and its count may not show the latest messages yet.
+  const delaysSeconds = [0, Math.ceil(getCountSettleMs(ports) / 1_000)];
   await events.send(
-    targets.map((target) => createBacklogCheck(identity.self, getSetAsideQueue(target))),
+    targets.flatMap((target) =>
+      delaysSeconds.map((delaySeconds) =>
+        createBacklogCheck(identity.self, getSetAsideQueue(target), delaySeconds),
+      ),
+    ),
   );
 }
 

@@ -32,6 +32,8 @@ export interface ControlPorts {
   readonly foreign: ExternalSubscriptions;
   readonly mappings: EventSourceMappings;
   readonly depths: QueueDepths;
+  /** How far the counts of `depths` can lag. */
+  readonly depthLagMs: number;
   readonly drains: DrainInvoker;
   /** The Lambda timeout of the dispatch and control functions. */
   readonly handlerTimeoutMs: number;

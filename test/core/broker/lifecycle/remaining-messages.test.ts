@@ -23,18 +23,29 @@ function setUp(figures: Readonly<Record<string, readonly number[]>>, depthLag = 
 
 describe("countLeft", () => {
   test.for([
-    { rule: "reports nothing for empty queues without waiting", figures: {}, left: [], slept: [] },
     {
-      rule: "reports a backlog without waiting",
+      rule: "reports nothing for queues that are empty twice",
+      figures: {},
+      left: [],
+      slept: [60_000],
+    },
+    {
+      rule: "reports a backlog",
       figures: { q: [3] },
       left: [{ queue: "q", messages: 3 }],
-      slept: [],
+      slept: [60_000],
     },
     {
       rule: "ignores a message that dispatch consumes in the meantime",
       figures: { in: [1, 0] },
       left: [],
-      slept: [60_000],
+      slept: [60_000, 60_000],
+    },
+    {
+      rule: "does not trust a single zero between readings with messages",
+      figures: { in: [0, 2, 0, 1, 0] },
+      left: [{ queue: "in", messages: 1 }],
+      slept: [60_000, 60_000, 60_000, 60_000],
     },
     {
       rule: "reports messages still in a source queue after five readings",
@@ -50,12 +61,12 @@ describe("countLeft", () => {
   test("reads source queues before destination queues", async () => {
     const { count, readings } = setUp({ in: [1, 1, 0] });
     await count();
-    expect(readings).toEqual(["in", "in", "in", "q"]);
+    expect(readings).toEqual(["in", "in", "in", "in", "q"]);
   });
 
   test("waits at least a second for the event source, even without depth lag", async () => {
     const { count, slept: sleepsMs } = setUp({ in: [1, 0] }, 0);
     await count();
-    expect(sleepsMs).toEqual([1_000]);
+    expect(sleepsMs).toEqual([1_000, 1_000]);
   });
 });

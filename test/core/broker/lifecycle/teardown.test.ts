@@ -96,17 +96,22 @@ describe("broker teardown", () => {
       "closing to b",
       "closing to c",
       "sleep 60000",
+      "sleep 60000",
       "remove spanmq-test-a-t-prices",
       "remove spanmq-test-a-q-orders",
       "remove spanmq-test-a-s-conn-c1",
       "lift protection",
       "remove key",
     ]);
-    expect(readings(done)).toEqual([
+    const inputs = [
       "read spanmq-test-a-sys-ingress",
       "read spanmq-test-a-sys-feed",
       "read spanmq-test-a-in-b-to_-a",
       "read spanmq-test-a-in-c-to_-a",
+    ];
+    expect(readings(done)).toEqual([
+      ...inputs,
+      ...inputs,
       "read spanmq-test-a-sys-dead-letters",
       "read spanmq-test-a-sys-undelivered-to_-b",
       "read spanmq-test-a-q-orders",
