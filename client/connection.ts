@@ -5,7 +5,7 @@ import type { Connection, Consumer } from "./api.ts";
 import { browseQueue } from "./consumer/browse.ts";
 import { removeDurable, resolveDurableTopic, toDurableKey } from "./consumer/durable.ts";
 import type { Handler, MessageHandler } from "./consumer/handler.ts";
-import { readBlockers, waitUntilReady } from "./consumer/ready.ts";
+import { waitUntilReady } from "./consumer/ready.ts";
 import { ConsumerRegistry } from "./consumer/registry.ts";
 import { applySchema, type StandardSchema } from "./consumer/schema.ts";
 import { sendUnlessAborted } from "./producer/abort.ts";
@@ -34,6 +34,8 @@ export interface ConnectionParts {
   readonly connection: Connection;
   readonly inbox: Inbox;
   readonly temporaries: TemporaryDestinations;
+  /** Describes what the consumers of queues with a home are still waiting for. */
+  listHomeBlockers(): string[];
   /** Like `send` and `publish`, but it leaves the standby's copy to the caller. */
   submit(
     method: "send" | "publish",
@@ -80,6 +82,7 @@ export function createConnectionParts(
       await Promise.all([consumers.stopAll(), temporaries.deleteAll()]);
     haveHandlersFinished = true;
     context.standby?.receipts.stop();
+    context.homes?.stop();
     requester.close();
     const inboxClosed = inbox.close();
     try {
@@ -185,10 +188,7 @@ export function createConnectionParts(
     async ready(options) {
       checkOpen();
       checkOptions("ready", options);
-      return waitUntilReady(
-        async () => (consumers.isEmpty ? [] : readBlockers(context, consumers.announcementCount)),
-        options ?? {},
-      );
+      return waitUntilReady(() => consumers.listBlockers(), options ?? {});
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -197,7 +197,8 @@ export function createConnectionParts(
     checkDestination(destination, method === "send" ? "queue" : undefined);
     return trackSend(() => producer[method](destination, body, options), options);
   };
-  return { connection, inbox, temporaries, submit };
+  const listHomeBlockers = (): string[] => consumers.listHomeBlockers();
+  return { connection, inbox, temporaries, listHomeBlockers, submit };
 }
 
 async function complete(submission: Promise<Submission>): Promise<string> {

@@ -11,6 +11,7 @@ import { createEventSender } from "../aws/sqs/events.ts";
 import { listBridgeOwners } from "../core/broker/bridge-owners.ts";
 import { topicEncoding } from "../core/broker/header-encoding.ts";
 import type { ConnectionId } from "../core/ids.ts";
+import { HomeLocator } from "./home/locator.ts";
 import { createLazyBodyStore } from "./large/store.ts";
 import { trackBrokerFeatures } from "./producer/broker-features.ts";
 import { createDirectSender } from "./producer/direct.ts";
@@ -75,7 +76,11 @@ export async function openContext(
     onProblem,
   };
   warnIfWrongRegion(context, setup.region);
-  return context;
+  if (!config.homes?.length) return context;
+  const homes = new HomeLocator(context, (home) =>
+    openContext({ ...options, broker: home.id, region: home.region }, id, onProblem),
+  );
+  return { ...context, homes };
 }
 
 /** An emulator shares its tables between regions, so it finds a broker that AWS would not. */

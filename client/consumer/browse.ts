@@ -2,11 +2,13 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { createBacklogReader } from "../../aws/sqs/backlog.ts";
 import { createQueueDepths } from "../../aws/sqs/depths.ts";
 import { browseBacklog } from "../../core/broker/backlog/browse.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { hasSqsRedrive } from "../../core/config/redelivery.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isPattern } from "../../core/destination/filter.ts";
 import { maxLargeBodyBytes, readPointer } from "../../core/message/pointer.ts";
+import { checkHomeAccount } from "../home/refusals.ts";
 import { downloadBody } from "../large/download.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
@@ -20,17 +22,16 @@ const visibilitySeconds = 30;
 const maxDownloadedBytes = 2 * maxLargeBodyBytes;
 
 /**
- * Samples each queue of a destination in turn.
+ * Samples each queue of a destination in turn. A queue with a home is sampled there.
  *
  * @param maxBytes Ends the sample once its bodies have about this many bytes.
  */
 export async function browseQueue(
-  context: ConnectionContext,
+  own: ConnectionContext,
   queue: Destination,
   options: BrowseOptions,
   maxBytes = Number.POSITIVE_INFINITY,
 ): Promise<readonly SpanMqMessage[]> {
-  const { config, addresses, verify, sqs } = context;
   const selector = checkSelector(options.selector);
   checkInteger("maxMessages", options.maxMessages, 1, 1_000);
   checkInteger("most", options.most, 1, 1_000);
@@ -43,15 +44,17 @@ export async function browseQueue(
       },
     );
   }
-  const getAddresses = async () => addresses;
-  const ports = {
-    depths: createQueueDepths(getAddresses, sqs),
-    backlogReader: createBacklogReader({ addressResolver: getAddresses, sqs, visibilitySeconds }),
-  };
   const messages: SpanMqMessage[] = [];
   let downloadedBytes = 0;
   let sampleBytes = 0;
   for (const part of splitComposite(queue)) {
+    const context = await locateQueue(own, part);
+    const { config, addresses, verify, sqs } = context;
+    const getAddresses = async () => addresses;
+    const ports = {
+      depths: createQueueDepths(getAddresses, sqs),
+      backlogReader: createBacklogReader({ addressResolver: getAddresses, sqs, visibilitySeconds }),
+    };
     if (hasSqsRedrive(config, part)) {
       throw new SpanMqError(
         `${toDestinationKey(part)} has a declared consumer and a redelivery limit, and SQS ` +
@@ -81,7 +84,7 @@ export async function browseQueue(
     for (const { message, deliveryCount } of result.messages) {
       if (downloadedBytes >= maxDownloadedBytes || sampleBytes >= maxBytes) return messages;
       downloadedBytes += readPointer(message)?.bytes ?? 0;
-      const whole = await downloadBody(context, message).catch(context.onProblem);
+      const whole = await downloadBody(context, message).catch(own.onProblem);
       if (!whole) continue;
       const { body } = whole;
       sampleBytes += body.type === "text" ? body.text.length : body.bytes.length;
@@ -89,4 +92,11 @@ export async function browseQueue(
     }
   }
   return messages;
+}
+
+async function locateQueue(own: ConnectionContext, queue: Destination): Promise<ConnectionContext> {
+  const homed = findHomedQueue(own.config, queue);
+  if (!homed || !own.homes) return own;
+  checkHomeAccount(own.config, homed);
+  return own.homes.locate(homed);
 }

@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
@@ -7,6 +8,8 @@ import { applyOwnershipPolicy } from "../../core/ownership/consumers.ts";
 import { isDurable } from "../../core/presence/durable.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { Consumer } from "../api.ts";
+import { HomeConsumer } from "../home/consumer.ts";
+import { checkHomeConsumer } from "../home/refusals.ts";
 import { createClose } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
@@ -19,6 +22,7 @@ import { reportDurableElsewhere } from "./durable-elsewhere.ts";
 import { FailureTracker } from "./failures.ts";
 import { protectFifoOrder } from "./fifo-order.ts";
 import type { MessageHandler } from "./handler.ts";
+import { readBlockers } from "./ready.ts";
 
 /**
  * Each announcement renews the connection's lease. If the lease expires, the broker treats the
@@ -38,6 +42,8 @@ export class ConsumerRegistry {
   readonly #context: ConnectionContext;
   readonly #closing: AbortSignal;
   readonly #registrations = new Map<string, Registration>();
+  /** They announce themselves at their queues' homes, and not here. */
+  readonly #homeConsumers = new Set<HomeConsumer>();
   readonly #announcements = new TaskSet();
   readonly #failures = new FailureTracker();
   readonly #renewalTimer = setInterval(() => void this.#renewLease(), leaseRenewalMs).unref();
@@ -53,12 +59,20 @@ export class ConsumerRegistry {
   }
 
   get isEmpty(): boolean {
-    return this.#registrations.size === 0;
+    return this.#registrations.size === 0 && this.#homeConsumers.size === 0;
   }
 
-  /** The sequence number of the latest announcement. */
-  get announcementCount(): number {
-    return this.#announcementCount;
+  /** Describes what the consumers are still waiting for. */
+  async listBlockers(): Promise<string[]> {
+    const announced =
+      this.#registrations.size > 0
+        ? await readBlockers(this.#context, this.#announcementCount)
+        : [];
+    return [...announced, ...this.listHomeBlockers()];
+  }
+
+  listHomeBlockers(): string[] {
+    return [...this.#homeConsumers].flatMap((consumer) => consumer.listBlockers());
   }
 
   async add(
@@ -70,7 +84,19 @@ export class ConsumerRegistry {
     checkConsumerArguments(handler, options);
     options.signal?.throwIfAborted();
     let spec = this.#createSpec(destination, options, durable);
+    const { config, homes } = this.#context;
+    const homed = checkHomeConsumer(config, spec);
+    if (homed && homes) return this.#addAtHome(() => homes.locate(homed), spec, handler, options);
     if (isFifo(destination)) spec = await protectFifoOrder(this.#context, spec);
+    return this.addSpec(spec, handler, options);
+  }
+
+  /** Starts a consumer exactly as `spec` describes it. */
+  async addSpec(
+    spec: ConsumerSpec,
+    handler: MessageHandler,
+    options: ConsumerOptions,
+  ): Promise<Consumer> {
     const registration: Registration = { spec };
     this.#registrations.set(spec.id, registration);
     try {
@@ -103,7 +129,9 @@ export class ConsumerRegistry {
     durable?: DurableKey,
   ): Promise<ConsumerSpec> {
     let spec = this.#createSpec(destination, options, durable);
-    if (isFifo(destination)) spec = await protectFifoOrder(this.#context, spec);
+    if (findHomedQueue(this.#context.config, destination))
+      spec = { id: spec.id, destination: spec.destination, priority: 0 };
+    else if (isFifo(destination)) spec = await protectFifoOrder(this.#context, spec);
     const registration: Registration = { spec };
     this.#registrations.set(spec.id, registration);
     await this.#register(spec, undefined);
@@ -120,7 +148,10 @@ export class ConsumerRegistry {
 
   /** Stops polling and waits for the running handlers. Lease renewal continues meanwhile. */
   async stopAll(): Promise<void> {
-    await Promise.all([...this.#registrations.values()].map(({ running }) => running?.stop()));
+    await Promise.all([
+      ...[...this.#registrations.values()].map(({ running }) => running?.stop()),
+      ...[...this.#homeConsumers].map((consumer) => consumer.stop()),
+    ]);
   }
 
   /** Tells the broker that the connection has closed. */
@@ -128,11 +159,36 @@ export class ConsumerRegistry {
     clearInterval(this.#renewalTimer);
     this.#isClosed = true;
     try {
-      if (!this.isEmpty || this.#hasInbox) await this.#announce();
+      if (this.#registrations.size > 0 || this.#hasInbox) await this.#announce();
     } finally {
       this.#registrations.clear();
       await this.#announcements.drain();
     }
+  }
+
+  async #addAtHome(
+    locateHome: () => Promise<ConnectionContext>,
+    spec: ConsumerSpec,
+    handler: MessageHandler,
+    options: ConsumerOptions,
+  ): Promise<Consumer> {
+    const context = this.#context;
+    const consumer = new HomeConsumer({
+      context,
+      spec,
+      handler,
+      options,
+      locateHome,
+      createRegistry: (home, closing) => new ConsumerRegistry(home, closing),
+    });
+    this.#homeConsumers.add(consumer);
+    const close = createClose(
+      () => consumer.stop().then(() => void this.#homeConsumers.delete(consumer)),
+      options.signal,
+      context.onProblem,
+    );
+    if (!this.#closing.aborted) await consumer.start();
+    return { close, [Symbol.asyncDispose]: close, filteredCount: () => 0, passedOver: () => 0 };
   }
 
   #createSpec(
@@ -194,7 +250,7 @@ export class ConsumerRegistry {
   }
 
   async #renewLease(): Promise<void> {
-    if (this.isEmpty && !this.#hasInbox) return;
+    if (this.#registrations.size === 0 && !this.#hasInbox) return;
     try {
       await Promise.all([this.#announce(), this.#stopDisplacedSubscribers()]);
     } catch (cause) {

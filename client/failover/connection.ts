@@ -1,5 +1,6 @@
 import { toDurableKey } from "../consumer/durable.ts";
 import type { MessageHandler } from "../consumer/handler.ts";
+import { listIncludedQueues } from "../home/refusals.ts";
 import { sendUnlessAborted } from "../producer/abort.ts";
 import { type MessageBody, serializeBody } from "../producer/body.ts";
 import {
@@ -19,6 +20,7 @@ import { FailoverError } from "./errors.ts";
 import { FailoverProducer } from "./producer.ts";
 import { FailoverRegistry } from "./registry.ts";
 import type { BrokerSelection } from "./selection.ts";
+import type { BrokerSession } from "./session.ts";
 import { deleteTemporaries, describeStrandedTemporaries } from "./temporary.ts";
 
 interface FailoverContext extends Pick<ConnectionContext, "id" | "onProblem"> {
@@ -111,8 +113,16 @@ export function createFailoverConnection(
       selection.call(({ connection }) => connection.createTemporaryQueue()),
     createTemporaryTopic: () =>
       selection.call(({ connection }) => connection.createTemporaryTopic()),
-    browse: (queue, options) =>
-      trackCall(() => selection.call(({ connection }) => connection.browse(queue, options))),
+    async browse(queue, options) {
+      const browse = ({ connection }: BrokerSession) => connection.browse(queue, options);
+      const { active } = selection;
+      // An outage at a queue's home says nothing about the active broker.
+      const homed = listIncludedQueues(
+        active.context.config,
+        parseDestinationOrThrow(queue, "queue"),
+      );
+      return trackCall(() => (homed.length > 0 ? browse(active) : selection.call(browse)));
+    },
     async consume(queue, handler, options) {
       return consumers.add({
         destination: parseDestinationOrTemporary(queue, "queue"),

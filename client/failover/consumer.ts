@@ -1,4 +1,5 @@
 import pLimit from "p-limit";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import type { Connection, Consumer } from "../api.ts";
 import type { MessageHandler } from "../consumer/handler.ts";
@@ -52,7 +53,10 @@ export class FailoverConsumer {
     this.#handler = limitHandler(request, this.#stopping.signal);
   }
 
+  /** The consumer of a queue with a home reads it there, whichever broker is active. */
   get needsMove(): boolean {
+    const config = this.#current?.session.context.config;
+    if (config && findHomedQueue(config, this.#request.destination)) return false;
     return !this.#stopping.signal.aborted && this.#current?.session !== this.#selection.active;
   }
 

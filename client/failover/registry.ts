@@ -82,7 +82,11 @@ export class FailoverRegistry {
     return this.#selection.call(async (session) => {
       if (this.#isClosing) return [];
       const isMoving = [...this.#consumers.keys()].some(({ needsMove }) => needsMove);
-      return isMoving ? [`consumers to move to broker ${session.broker}`] : session.listBlockers();
+      if (isMoving) return [`consumers to move to broker ${session.broker}`];
+      const atHomes = this.#selection.candidates.flatMap(
+        (candidate) => candidate.session?.listHomeBlockers() ?? [],
+      );
+      return [...(await session.listBlockers()), ...atHomes];
     });
   }
 }

@@ -1,3 +1,4 @@
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import type { EventSender, OutgoingEvent } from "../../core/ports/control.ts";
@@ -19,6 +20,7 @@ export class BrokerSession {
   readonly inbox: Inbox;
   readonly temporaries: TemporaryDestinations;
   readonly submit: ConnectionParts["submit"];
+  readonly listHomeBlockers: ConnectionParts["listHomeBlockers"];
   readonly #healthCheckId = createConnectionId();
   #healthCheckCount = 0;
   #lastAnnouncement: { readonly state: ConnectionState; hasFailed: boolean } | undefined;
@@ -34,6 +36,7 @@ export class BrokerSession {
     this.inbox = parts.inbox;
     this.temporaries = parts.temporaries;
     this.submit = parts.submit;
+    this.listHomeBlockers = parts.listHomeBlockers;
   }
 
   /**
@@ -59,10 +62,14 @@ export class BrokerSession {
     await this.context.standby?.watch.refresh(maxPromotionAgeMs);
   }
 
-  /** Returns the broker that has taken over one of these queues, as of the last health check. */
+  /**
+   * Returns the broker that has taken over one of these queues, as of the last health check. A
+   * queue with a home does not count, because its consumers follow it from any broker.
+   */
   findSuccessor(destinations: readonly Destination[]): string | undefined {
     return destinations
       .flatMap(splitComposite)
+      .filter((queue) => !findHomedQueue(this.context.config, queue))
       .map((queue) => this.context.standby?.fence.find(queue)?.to)
       .find((broker) => broker !== undefined);
   }

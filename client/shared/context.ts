@@ -4,6 +4,7 @@ import type { SQSClient } from "@aws-sdk/client-sqs";
 import type { DeliveryCounts } from "../../aws/dynamodb/delivery-counts.ts";
 import type { AddressResolver } from "../../aws/shared/addresses.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { HomedQueue } from "../../core/config/homes.ts";
 import { type ConnectionId, connectionId } from "../../core/ids.ts";
 import type { BridgeOwner } from "../../core/message/decode/decode.ts";
 import type { Verify } from "../../core/message/message.ts";
@@ -24,7 +25,7 @@ export interface ConnectionContext {
    * How the application reaches this broker. A `dynamoStore` in a handler defaults to the same.
    * Absent with failover, where all brokers must share one store.
    */
-  readonly awsOptions?: AwsOptions;
+  readonly awsOptions?: AwsOptions | undefined;
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly stateStore: StateStore;
@@ -46,8 +47,22 @@ export interface ConnectionContext {
   readonly standby?: StandbyClient | undefined;
   /** Absent if no queue had the `direct` policy when the connection opened. */
   readonly direct?: DirectSender | undefined;
+  /** Absent if no queue had a home when the connection opened. */
+  readonly homes?: Homes | undefined;
   /** Never throws. */
   readonly onProblem: (problem: Error) => void;
+}
+
+/** Reaches the brokers that are the homes of FIFO queues. */
+export interface Homes {
+  /**
+   * Returns the context of a queue's current home.
+   *
+   * @throws SpanMqError `BROKER_UNAVAILABLE` if that broker has never answered.
+   */
+  locate(queue: HomedQueue): Promise<ConnectionContext>;
+  /** Ends the retries of receipts at those brokers. */
+  stop(): void;
 }
 
 export function createConnectionId(): ConnectionId {

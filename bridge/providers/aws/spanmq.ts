@@ -5,15 +5,16 @@ import { sendToQueue } from "../../../aws/shared/send.ts";
 import {
   type ConnectionContext,
   ConsumerRegistry,
+  checkHomeConsumer,
   checkSize,
   createConnectionId,
   createLazyBodyStore,
   downloadBody,
   findBroker,
+  homeCheckIntervalMs,
   isFifoDestination,
   listSources,
   openContext,
-  readBlockers,
   toDurableKey,
   undeclaredError,
   uploadBody,
@@ -44,7 +45,10 @@ import { createSender, sendCallLimits } from "./sender.ts";
 /** The share of `connectTimeoutMs` after which a topic source stops waiting for its subscription. */
 const subscribeShare = 0.75;
 
-/** Registers as an ordinary consumer, but reads the consumer's SQS queues itself. */
+/**
+ * Registers as an ordinary consumer, but reads the consumer's SQS queues itself. It reads a queue
+ * with a home at that broker.
+ */
 export async function connectSource(
   options: SpanMqOptions,
   context: SourceContext,
@@ -53,15 +57,34 @@ export async function connectSource(
   const subscribeBy = Date.now() + subscribeShare * context.connectTimeoutMs;
   compileOrThrow(selector);
   const durable = subscriptionName ? toDurableKey(clientId, subscriptionName) : undefined;
-  const client = await openContext(toBrokerOptions(options), createConnectionId(), (problem) => {
+  const own = await openContext(toBrokerOptions(options), createConnectionId(), (problem) => {
     // The client recovers from its other problems.
     if ("code" in problem && problem.code === "SUBSCRIPTION_IN_USE") context.reportFailure(problem);
   });
   const abandoned = new AbortController();
   context.onAbandoned(() => abandoned.abort());
+  const destination = toDestination(options.destination);
+  const homed = checkHomeConsumer(own.config, {
+    id: "",
+    destination: toDestinationKey(destination),
+    priority: 0,
+    ...(selector && { selector }),
+  });
+  const locate = async (): Promise<ConnectionContext> => (homed && own.homes?.locate(homed)) ?? own;
+  const client = await locate();
+  const homeTimer =
+    homed?.standby && setInterval(() => void checkHome(), homeCheckIntervalMs).unref();
   const registry = new ConsumerRegistry(client, abandoned.signal);
 
+  /** The bridge reconnects after a failure, and then reads the queue at its new home. */
+  async function checkHome(): Promise<void> {
+    const home = await locate().catch(() => undefined);
+    if (home !== client)
+      context.reportFailure(new Error(`a promotion moved the home of ${options.destination}`));
+  }
+
   async function disconnect(): Promise<void> {
+    clearInterval(homeTimer);
     try {
       await registry.unregisterAll();
     } finally {
@@ -74,7 +97,7 @@ export async function connectSource(
   async function waitForSubscription(): Promise<void> {
     const timeout = Math.max(0, subscribeBy - Date.now());
     try {
-      await waitUntilReady(() => readBlockers(client, registry.announcementCount), {
+      await waitUntilReady(() => registry.listBlockers(), {
         timeout,
         signal: abandoned.signal,
       });
@@ -88,7 +111,6 @@ export async function connectSource(
   }
 
   try {
-    const destination = toDestination(options.destination);
     const spec = await registry.addExternal(destination, selector ? { selector } : {}, durable);
     if (destination.kind === "topic") await waitForSubscription();
     return new QueueReader({

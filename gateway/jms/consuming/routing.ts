@@ -2,7 +2,6 @@ import { SpanMqError } from "../../../client/index.ts";
 import {
   type ConnectionContext,
   type ConsumerRegistry,
-  readBlockers,
   waitUntil,
 } from "../../../client/internal.ts";
 import { splitComposite } from "../../../core/destination/composite.ts";
@@ -33,7 +32,7 @@ export async function waitForRouting(
   if (selector === undefined && splitComposite(destination).every(isPlainQueue)) return;
   await waitUntil(
     async (elapsedMs) => {
-      const blockers = await readBlockers(context, registry.announcementCount);
+      const blockers = await registry.listBlockers();
       if (blockers.length === 0) return true;
       const waitsForPeers = blockers.every(isPeerBlocker);
       if (elapsedMs < (waitsForPeers ? peerTimeoutMs : timeoutMs)) return false;

@@ -1,0 +1,205 @@
+import pLimit, { type LimitFunction } from "p-limit";
+import { applyOwnershipPolicy } from "../../core/ownership/consumers.ts";
+import type { ConsumerSpec } from "../../core/presence/presence.ts";
+import type { MessageHandler } from "../consumer/handler.ts";
+import { type ConnectionContext, createConnectionId } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import type { ConsumeOptions } from "../shared/options.ts";
+import { TaskSet } from "../shared/tasks.ts";
+import { sleep, withDeadline } from "../shared/waiting.ts";
+import { Fence } from "../standby/fence.ts";
+import { claimTurn, releaseLease } from "./ownership.ts";
+
+/** How often a consumer decides where and whether to poll. */
+export const homeCheckIntervalMs = 2_000;
+/** A failed region delays a check, `consume` or `close` by this long. */
+const callTimeoutMs = 5_000;
+/** By then, the other consumers have seen a new owner's lease. */
+const takeoverMs = homeCheckIntervalMs + 1_000;
+
+interface HomeConsumerRequest {
+  /** The context of the application's own connection. */
+  readonly context: ConnectionContext;
+  readonly spec: ConsumerSpec;
+  readonly handler: MessageHandler;
+  readonly options: ConsumeOptions;
+  locateHome(): Promise<ConnectionContext>;
+  createRegistry(context: ConnectionContext, closing: AbortSignal): PollerRegistry;
+}
+
+/** The part of `ConsumerRegistry` that runs a poller. */
+interface PollerRegistry {
+  addSpec(spec: ConsumerSpec, handler: MessageHandler, options: ConsumeOptions): Promise<unknown>;
+  stopAll(): Promise<void>;
+  unregisterAll(): Promise<void>;
+}
+
+/** An ordinary consumer of the home's shared queue, with a connection id of its own. */
+interface Poller {
+  readonly registry: PollerRegistry;
+  readonly stopping: AbortController;
+  /** Never rejects. */
+  readonly started: Promise<void>;
+  /** Absent until it polls. */
+  readyAt?: number;
+}
+
+/** Consumes a FIFO queue at its current home, while no other consumer owns the queue. */
+export class HomeConsumer {
+  readonly #request: HomeConsumerRequest;
+  readonly #handlers = new TaskSet();
+  readonly #cleanups = new TaskSet();
+  readonly #handlersFinished = new AbortController();
+  #spec: ConsumerSpec;
+  #home: ConnectionContext | undefined;
+  #poller: Poller | undefined;
+  /** Applies `concurrency` to a poller and to the handlers that earlier ones left running. */
+  #limit: LimitFunction | undefined;
+  /** The last known answer. It stays while the home's table cannot be read. */
+  #mayPoll: boolean | undefined;
+  #failure: Error | undefined;
+  #checks: Promise<void> | undefined;
+  #isStopping = false;
+
+  constructor(request: HomeConsumerRequest) {
+    this.#request = request;
+    this.#spec = { ...request.spec, id: createConnectionId() };
+  }
+
+  /** Resolves after the first attempt to reach the home. Never rejects, because it keeps trying. */
+  async start(): Promise<void> {
+    const first = this.#check();
+    this.#checks = first.then(() => this.#repeatChecks());
+    await first;
+    if (this.#poller) await withDeadline(this.#poller.started, callTimeoutMs, undefined);
+  }
+
+  /** Describes what `ready()` waits for. A consumer that stands by for an owner is ready. */
+  listBlockers(): string[] {
+    const { destination } = this.#spec;
+    if (this.#failure) return [`${destination} its home: ${this.#failure.message}`];
+    const isReady = this.#mayPoll === false || Date.now() >= (this.#poller?.readyAt ?? Infinity);
+    return isReady || this.#isStopping ? [] : [`${destination} its consumer to start at its home`];
+  }
+
+  /** Stops polling and waits for the running handlers. An owner renews its lease meanwhile. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    this.#stopPolling();
+    await this.#handlers.drain();
+    this.#handlersFinished.abort();
+    const lastPollMs = (this.#request.options.waitTimeSeconds ?? 1) * 1_000;
+    const finished = Promise.all([this.#release(), this.#cleanups.drain()]);
+    await withDeadline(finished, lastPollMs + callTimeoutMs, undefined);
+  }
+
+  async #repeatChecks(): Promise<void> {
+    const { signal } = this.#handlersFinished;
+    for (;;) {
+      await sleep(homeCheckIntervalMs, signal);
+      if (signal.aborted) return;
+      await this.#check();
+    }
+  }
+
+  async #check(): Promise<void> {
+    try {
+      const home = await this.#request.locateHome();
+      if (home !== this.#home) this.#stopPolling();
+      this.#home = home;
+      this.#spec = applyOwnershipPolicy(this.#spec, home.config.destinationPolicies);
+      if (this.#isStopping && !this.#mayPoll) return;
+      this.#mayPoll = await this.#claimTurn(home);
+      if (!this.#mayPoll || this.#poller?.readyAt !== undefined) this.#failure = undefined;
+    } catch (error) {
+      this.#reportFailure(error as Error);
+    }
+    const mayPoll = this.#mayPoll ?? !this.#spec.exclusive;
+    if (!mayPoll || this.#isStopping) this.#stopPolling();
+    else if (this.#home) this.#poller ??= this.#startPolling(this.#home);
+  }
+
+  async #claimTurn(home: ConnectionContext): Promise<boolean> {
+    try {
+      const claim = claimTurn(home, this.#spec, this.#request.context.config.broker);
+      const mayPoll = await withDeadline(claim, callTimeoutMs, undefined);
+      if (mayPoll === undefined) throw new Error(`no answer within ${callTimeoutMs} ms`);
+      return mayPoll;
+    } catch (cause) {
+      throw new SpanMqError(
+        `could not check who owns ${this.#spec.destination} at broker ${home.config.broker}, so ` +
+          "its consumer continues as it was. If access is denied, grantConsume allows it",
+        { code: "STORE_UNAVAILABLE", cause },
+      );
+    }
+  }
+
+  #startPolling(home: ConnectionContext): Poller {
+    const { context, handler, options, createRegistry } = this.#request;
+    const { destination, exclusive } = this.#spec;
+    const stopping = new AbortController();
+    const registry = createRegistry(toPollerContext(context, home), stopping.signal);
+    const concurrency = options.concurrency ?? (exclusive ? 1 : undefined);
+    this.#limit ??= pLimit(concurrency ?? Number.POSITIVE_INFINITY);
+    const limit = this.#limit;
+    const handle: MessageHandler = (message) =>
+      this.#handlers.run(() =>
+        limit(() => (stopping.signal.aborted ? { later: 0 } : handler(message))),
+      );
+    // This loop follows the application's signal. The spec asks for no private queue.
+    const { signal: _, ...pollOptions } = { ...options, ...(concurrency && { concurrency }) };
+    const spec = { id: "c1", destination, priority: 0 };
+    const started = registry.addSpec(spec, handle, pollOptions).then(
+      () => {
+        poller.readyAt = Date.now() + (exclusive ? takeoverMs : 0);
+      },
+      (error: Error) => {
+        if (this.#poller !== poller) return;
+        this.#reportFailure(error);
+        this.#stopPolling();
+      },
+    );
+    const poller: Poller = { registry, stopping, started };
+    return poller;
+  }
+
+  /** The poller finishes in the background, because its region may have failed. */
+  #stopPolling(): void {
+    if (!this.#poller) return;
+    const { registry, stopping, started } = this.#poller;
+    this.#poller = undefined;
+    stopping.abort();
+    void this.#cleanups.run(async () => {
+      await Promise.all([registry.stopAll(), started]);
+      await registry.unregisterAll().catch(this.#request.context.onProblem);
+    });
+  }
+
+  /** A lease that cannot be released expires. */
+  async #release(): Promise<void> {
+    await this.#checks;
+    if (this.#home && this.#spec.exclusive)
+      await releaseLease(this.#home, this.#spec).catch(() => {});
+  }
+
+  /** Reports the first failure of each outage. */
+  #reportFailure(failure: Error): void {
+    if (!this.#failure && !this.#isStopping) this.#request.context.onProblem(failure);
+    this.#failure = failure;
+  }
+}
+
+/**
+ * The handler keeps the defaults of the application's connection. The fence still holds messages
+ * back at a demoted home, but reports nothing, because the consumer follows the promotion.
+ */
+function toPollerContext(own: ConnectionContext, home: ConnectionContext): ConnectionContext {
+  const { standby } = home;
+  return {
+    ...home,
+    id: createConnectionId(),
+    awsOptions: own.awsOptions,
+    onProblem: own.onProblem,
+    standby: standby && { ...standby, fence: new Fence(standby.watch, () => {}) },
+  };
+}
