@@ -20,9 +20,16 @@ interface CheckFlags {
   readonly json?: boolean;
 }
 
+interface Finding {
+  readonly id: string;
+  readonly message: string;
+}
+
 interface CheckReport {
   readonly errors: readonly string[];
-  readonly warnings: readonly { readonly id: string; readonly message: string }[];
+  readonly warnings: readonly Finding[];
+  /** These never fail the check. */
+  readonly suggestions?: readonly Finding[];
   readonly statements?: readonly OwnerStatement[];
   readonly summary?: string;
 }
@@ -52,14 +59,30 @@ export function addCheckCommand(program: Command): void {
 async function runCheck(fileArgument: string | undefined, flags: CheckFlags): Promise<void> {
   const { strict, json } = flags;
   const file = await resolveNetworkFile(fileArgument);
-  const { errors, warnings, statements = [], summary } = await checkFile(file, flags);
+  const {
+    errors,
+    warnings,
+    suggestions = [],
+    statements = [],
+    summary,
+  } = await checkFile(file, flags);
   // The file has no way to confirm a region that is newer than this release.
   const ok = errors.length === 0 && !(strict && warnings.some(({ id }) => id !== "new-region"));
   if (json) {
-    print(toJson({ file, ok, errors, warnings, ...(statements.length > 0 && { statements }) }));
+    print(
+      toJson({
+        file,
+        ok,
+        errors,
+        warnings,
+        ...(suggestions.length > 0 && { suggestions }),
+        ...(statements.length > 0 && { statements }),
+      }),
+    );
   } else {
     for (const error of errors) printStatus(error);
     for (const { id, message } of warnings) printStatus(`warning (${id}): ${message}`);
+    for (const { id, message } of suggestions) printStatus(`suggestion (${id}): ${message}`);
     await printStatements(statements);
     if (ok) print(`${file} is valid. ${summary}`);
   }
@@ -86,6 +109,7 @@ async function checkFile(
   const { getBrokerConfig } = await import("../../core/config/network.ts");
   const { checkRegions } = await import("../regions.ts");
   const { describeProtections } = await import("../../core/config/protection.ts");
+  const { suggestHomes } = await import("../../core/config/home-suggestions.ts");
   try {
     const config = await loadNetworkFile(file);
     const { network, brokers, connectors, jmsBridges, warnings } = config;
@@ -108,6 +132,7 @@ async function checkFile(
         ...checkRegions(brokers),
         ...sharedFeeds.map((message) => ({ id: "shared-fifo-feed", message })),
       ],
+      suggestions: suggestHomes(config).map((message) => ({ id: "fifo-home", message })),
       statements: listOwnerStatements(inferAccounts(config), { includeSameAccount }),
       summary: [
         `Network ${network}: ${counts.join(", ")}.`,

@@ -117,6 +117,28 @@ describe("check", () => {
     });
   });
 
+  test("suggests a home for a shared FIFO queue, and still passes with --strict", async () => {
+    const queues = ["orders.fifo", "bills.fifo", "plain"];
+    const destinationPolicies = [{ destination: "bills.fifo", home: "us" }];
+    const brokers = {
+      us: { region: "us-east-1", queues: [...queues, "local.fifo"], destinationPolicies },
+      eu: { region: "eu-west-1", queues, destinationPolicies },
+    };
+    const file = { ...network, brokers, links: ["us <-> eu"] };
+    const cwd = createDirectory({ "network.jsonc": file });
+    const message = expect.stringContaining('"queue://orders.fifo", "home": "us"');
+    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
+      code: 0,
+      stderr: message,
+    });
+    const { stdout } = await runCli(["check", "--strict", "--json"], { cwd });
+    expect(JSON.parse(stdout)).toMatchObject({
+      ok: true,
+      warnings: [],
+      suggestions: [{ id: "fifo-home", message }],
+    });
+  });
+
   test("fails on a warning only with --strict", async () => {
     const us = {
       region: "us-east-1",
