@@ -8,7 +8,7 @@ import { createResourceInventory } from "../aws/destinations/inventory.ts";
 import { createDeletionProtection } from "../aws/dynamodb/protection.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import { createS3Cleanup } from "../aws/s3/objects.ts";
-import { createAddressResolver } from "../aws/shared/addresses.ts";
+import { createAddressResolver, parseQueueArn } from "../aws/shared/addresses.ts";
 import {
   createDynamoClients,
   createLambdaClients,
@@ -20,7 +20,7 @@ import {
 } from "../aws/shared/clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
 import { createExistingTopics } from "../aws/sns/existing-topics.ts";
-import { createQueueDepths } from "../aws/sqs/depths.ts";
+import { countQueueMessages, createQueueDepths } from "../aws/sqs/depths.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
 import { getBridgeRoleName } from "../core/destination/physical-name.ts";
 import { createDeploymentHandler, type DeploymentPorts } from "./deployment.ts";
@@ -38,7 +38,8 @@ export async function create(env: Environment) {
   // The state table is empty before the first deployment, so addresses come from the environment.
   const addresses = createAddressResolver({ network, broker, brokers, connectors: [] }, sha256);
   const addressResolver = async () => addresses;
-  const sqs = createSqsClients(setup, throttledCallLimits)(region);
+  const getSqs = createSqsClients(setup, throttledCallLimits);
+  const sqs = getSqs(region);
   const sns = createSnsClients(setup, throttledCallLimits)(region);
   const dynamo = createDynamoClients(setup)(region);
   const getLambda = createLambdaClients(setup, bridgeCommandLimits);
@@ -55,6 +56,10 @@ export async function create(env: Environment) {
     inventory: createResourceInventory({ network, own, sqs, sns }),
     existingTopics: createExistingTopics(sns),
     depths: createQueueDepths(addressResolver, sqs),
+    countByArn: (queueArn) => {
+      const queue = parseQueueArn(queueArn);
+      return countQueueMessages(getSqs(queue.region), queue.url);
+    },
     objects: createS3Cleanup(setup, own.journalBucket),
     bodyObjects: createS3Cleanup(setup, own.bodyBucket.name),
     protection: createDeletionProtection(dynamo, [own.stateTable, own.auditTable]),

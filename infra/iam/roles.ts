@@ -1,8 +1,11 @@
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import { toQueue } from "../../core/config/homes.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
 import { isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
+import { findExisting } from "../../core/destination/existing.ts";
 import { buildArn } from "../../core/destination/location.ts";
+import { encodeId } from "../../core/destination/physical-name.ts";
 import type { Topology } from "../config/topology.ts";
 import { auditActions } from "../constructs/audit-table.ts";
 import type { Permission } from "../constructs/function.ts";
@@ -167,7 +170,8 @@ export function getControlPermissions(topology: Topology): readonly Permission[]
  * the signing key. On stack deletion it notifies peers, checks queue depths, deletes resources that
  * were created at run time and lifts the tables' deletion protection.
  */
-export function getDeploymentPermissions({ local, peers }: Topology): readonly Permission[] {
+export function getDeploymentPermissions(topology: Topology): readonly Permission[] {
+  const { local, peers } = topology;
   const queues = [
     getDestinationQueueArnPattern(local),
     getClientQueueArnPattern(local),
@@ -193,7 +197,10 @@ export function getDeploymentPermissions({ local, peers }: Topology): readonly P
     },
     // These actions do not support resource-level permissions.
     { actions: ["sqs:ListQueues", "sns:ListTopics"], resources: ["*"] },
-    { actions: ["sqs:GetQueueAttributes"], resources: [getAllQueuesArnPattern(local)] },
+    {
+      actions: ["sqs:GetQueueAttributes"],
+      resources: [getAllQueuesArnPattern(local), ...listHomeGuardArns(topology)],
+    },
     { actions: ["sqs:ListQueueTags"], resources: queues },
     { actions: ["sns:ListTagsForResource"], resources: [getTopicArnPattern(local)] },
     {
@@ -206,6 +213,17 @@ export function getDeploymentPermissions({ local, peers }: Topology): readonly P
       resources: [getTopicArnPattern(local)],
       conditions: requireDynamicResourceTags("ResourceTag", local),
     },
+  ];
+}
+
+/** Before a home or its route changes, the deployment counts FIFO messages at every broker. */
+function listHomeGuardArns({ config, local }: Topology): string[] {
+  if (!config.homes) return [];
+  const { location } = local;
+  const fifoQueues = buildArn("sqs", location, `spanmq-${encodeId(config.network)}-*.fifo`);
+  return [
+    fifoQueues.replace(`:${location.region}:`, ":*:"),
+    ...config.homes.flatMap((queue) => findExisting(location, toQueue(queue))?.arn ?? []),
   ];
 }
 

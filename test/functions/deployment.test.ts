@@ -49,6 +49,7 @@ function setUpHandler() {
     clock,
     sleep,
     depthLag: 0,
+    countByArn: async () => 0,
     handlerTimeoutMs: 60_000,
   });
   return { handler, stateStore, sent, keys, cloud, own, lifted };

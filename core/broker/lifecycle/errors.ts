@@ -39,7 +39,23 @@ export function describeBlockedUpdate(
   );
 }
 
-function formatQueues(queues: readonly NonEmptyQueue[]): string {
+/** Builds the error message for a change of home or route that could reorder messages. */
+export function describeBlockedHomeChange(
+  broker: BrokerId,
+  queueNames: readonly string[],
+  blocker: string,
+): string {
+  return (
+    `broker ${broker} keeps running as before, because this deployment changes the home of ` +
+    `${queueNames.slice(0, maxListed).join(", ")} or a route to it, and ${blocker}. ` +
+    "Stop the producers, let the consumers empty the queue, deploy all brokers, restart the " +
+    "consumers, and start the producers. Other FIFO traffic in the same ingress and link queues " +
+    'must pause too. To accept reordered or stranded messages instead, set "removalPolicy": ' +
+    '"destroy" for this deployment.'
+  );
+}
+
+export function formatQueues(queues: readonly NonEmptyQueue[]): string {
   const entries = queues.slice(0, maxListed).map(({ queue, messages }) => `${queue} (${messages})`);
   if (queues.length > maxListed) entries.push(`${queues.length - maxListed} more queues`);
   return entries.join(", ");

@@ -15,13 +15,14 @@ import { destinationRows, readBrokerRecord } from "../state/rows.ts";
 import { type BodyGuardPorts, findBodyRejection } from "./body-guard.ts";
 import { type DirectRoutePorts, findOpenDirectRoutes } from "./direct-routes.ts";
 import { describeBlockedUpdate } from "./errors.ts";
+import { findHomeRejection, type HomeGuardPorts } from "./home-guard.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
 import type { RunningLink } from "./running-links.ts";
 import { listOwnedQueues, listReplacedQueues } from "./stack-queues.ts";
 import { findStandbyRejection, listProtected } from "./standby-guard.ts";
 import { findUpdateBlockers, type UpdateBlockers } from "./teardown.ts";
 
-export interface UpdatePorts extends CountPorts, BodyGuardPorts, DirectRoutePorts {
+export interface UpdatePorts extends CountPorts, HomeGuardPorts, BodyGuardPorts, DirectRoutePorts {
   readonly stateStore: StateStore;
   readonly events: EventSender;
   readonly key: SigningKey;
@@ -45,7 +46,8 @@ export async function updateBroker(
   config: BrokerConfig,
   addresses: Addresses,
 ): Promise<string | undefined> {
-  const before = (await readBrokerRecord(ports.stateStore))?.config;
+  const record = await readBrokerRecord(ports.stateStore);
+  const before = record?.config;
   // A topic cannot move back to the shared feed without a gap, or without losing its order.
   if (before && losesTopicFeeds(before, config))
     return (
@@ -65,6 +67,8 @@ export async function updateBroker(
       await findUpdateBlockers(ports, before, config, addresses),
     );
   if (rejection !== undefined) return rejection;
+  const homeRejection = record && (await findHomeRejection(ports, record, config));
+  if (homeRejection !== undefined) return homeRejection;
   const replaced = before ? await listUsedReplacedQueues(ports, before, config, addresses) : [];
   try {
     await storeConfiguration(ports, config, await ports.key.ensure(), ports.clock());

@@ -7,6 +7,7 @@ import { brokerId } from "../../../core/ids.ts";
 import { buildPolicyDocument, type GrantSelection } from "../../../infra/access/policy-document.ts";
 import { JmsBridge } from "../../../infra/bridge/jms-bridge.ts";
 import { getTopology } from "../../../infra/config/topology.ts";
+import { getDeploymentPermissions } from "../../../infra/iam/roles.ts";
 import { Broker } from "../../../infra/imported/broker.ts";
 import { BrokerStack } from "../../../infra/stack/broker-stack.ts";
 import { parseValidNetwork } from "../../core/config/parse.ts";
@@ -134,4 +135,16 @@ describe("a reader of a broker's own SQS queue", () => {
   test("cannot declare a queue with a home in CDK code alone", () => {
     expect(() => stack.queue("returns.fifo")).toThrow("add it to `brokers.ap.queues`");
   });
+});
+
+test("the deployment function counts other brokers' FIFO queues only in a network with a home", () => {
+  const { homes: _homes, ...withoutHomes } = getBrokerConfig(network, brokerId("ap"));
+  const listArns = (config: typeof withoutHomes): string[] =>
+    getDeploymentPermissions(getTopology(config))
+      .filter(({ actions }) => actions.includes("sqs:GetQueueAttributes"))
+      .flatMap(({ resources }) => resources);
+  expect(listArns(withoutHomes)).toEqual([`arn:aws:sqs:ap-south-1:${account}:spanmq-shop-ap-*`]);
+  expect(listArns(getBrokerConfig(network, brokerId("ap")))).toContain(
+    `arn:aws:sqs:*:${account}:spanmq-shop-*.fifo`,
+  );
 });

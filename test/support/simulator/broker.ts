@@ -340,6 +340,10 @@ export function createSimulatedBroker(
         clock: cloud.now,
         key: keyParameter,
         hash: sha256,
+        countByArn: async (arn: string) => {
+          const depth = cloud.queues.approximateDepth(arn);
+          return depth ? depth.visible + depth.inFlight + depth.delayed : 0;
+        },
       };
       const refusal = await updateBroker(updatePorts, config, addresses.own);
       if (refusal !== undefined) return refusal;

@@ -71,6 +71,7 @@ async function setUp(broker: string, state: State) {
     depthLag: 120_000,
     handlerTimeoutMs: 0,
     hash: sha256,
+    countByArn: async () => 0,
   };
   const location = config.brokers.find(({ id }) => id === broker) ?? expect.fail("no broker");
   const own = getBrokerAddresses("test", location, sha256);
