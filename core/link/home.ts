@@ -4,10 +4,13 @@ import type { BrokerId } from "../ids.ts";
 import { findDemotion } from "./demotion.ts";
 import { findPromotionBetween, type Promotion } from "./promotion.ts";
 
+/** The old home cancels a move that takes longer. */
+export const maxHomeMoveMs = 600_000;
+
 /** The part of a broker record that decides where a FIFO queue's home is. */
 export interface HomeState {
   readonly config: Pick<BrokerConfig, "primaries" | "homes">;
-  readonly promotions?: readonly Promotion[];
+  readonly promotions?: readonly Promotion[] | undefined;
   readonly homeMoves?: readonly HomeMove[];
 }
 
@@ -70,8 +73,15 @@ export function findMoveBetween(
 }
 
 export function isMoveRunning(state: HomeState, move: HomeMove): boolean {
-  const epoch = findPromotionBetween(state, move.from, move.to)?.epoch ?? 0;
-  return !move.isCancelled && epoch === move.previousEpoch;
+  return !move.isCancelled && getPromotionEpoch(state, move) === move.previousEpoch;
+}
+
+/** Returns the epoch of the stored decision between two brokers, or 0 if there is none. */
+export function getPromotionEpoch(
+  state: HomeState,
+  { from, to }: Pick<HomeMove, "from" | "to">,
+): number {
+  return findPromotionBetween(state, from, to)?.epoch ?? 0;
 }
 
 /** Returns the move that pauses a queue at this broker. */

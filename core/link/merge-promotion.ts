@@ -36,10 +36,13 @@ export function mergePromotion(
       ...toDecision(promotion),
       ...(acknowledgedAt !== undefined && { acknowledgedAt }),
       ...(replayingUntil !== undefined && { replayingUntil }),
+      ...(promotion.isReplayed && promotion.from === self && { isReplayed: true }),
       progress,
     };
   }
   if (sender === undefined) return updateReplay(stored, replayingUntil, now);
+  if (promotion.isReplayed && promotion.from === self && !stored.isReplayed)
+    return { ...stored, isReplayed: true };
   if (confirmedAt === undefined || stored.acknowledgedAt !== undefined) return stored;
   return { ...stored, acknowledgedAt: confirmedAt };
 }

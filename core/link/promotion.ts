@@ -19,6 +19,8 @@ export const promotionSchema = z.object({
   replayingUntil: z.int().exactOptional(),
   /** When `from` stored the decision. `to` has this field once `from` has confirmed it. */
   acknowledgedAt: z.int().exactOptional(),
+  /** Set at `from` once `to` has reported the end of its replay. */
+  isReplayed: z.boolean().exactOptional(),
 });
 export interface Promotion extends Readonly<z.output<typeof promotionSchema>> {
   /** Each broker keeps its own. Events do not carry it. */
@@ -41,7 +43,7 @@ export interface PromotionProgress {
 }
 
 interface PromotionState {
-  readonly promotions?: readonly Promotion[];
+  readonly promotions?: readonly Promotion[] | undefined;
 }
 
 /** Returns the latest decision between two brokers, in either direction. It may be ended. */

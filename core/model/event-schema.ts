@@ -267,6 +267,20 @@ export const wireEventSchema = z.discriminatedUnion("event", [
   event("announce-promotion", { peer: broker }),
   /** Start the drains that the latest promotion with this peer needs. */
   event("check-promotion", { peer: broker }),
+  /** A peer reports its side of a home move. `epoch` is that of its stored promotion, or 0. */
+  event("home-move", {
+    move: z.object({
+      decision: promotionSchema,
+      from: broker,
+      to: broker,
+      stage: z.enum(["sending", "arriving", "consuming"]),
+      isCancelled: flag,
+    }),
+    epoch: nonNegativeInt,
+    sender: broker,
+  }),
+  /** Take the next step in the home move with this peer. */
+  event("check-home-move", { peer: broker }),
   /** Dispatch is storing a scheduled message, so the tick must look for them from now on. */
   event("scheduled", {}),
   /** The stack was deployed, and the state table has a new configuration. */

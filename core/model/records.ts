@@ -244,6 +244,11 @@ export interface DrainRecord {
     /** Links with an open circuit breaker that remaining messages are waiting for. */
     readonly behind?: readonly LinkId[];
   };
+  /**
+   * Set for a link's parked FIFO messages from when a drain has nearly emptied them until a count
+   * proves that none is left. The backlog counter has been at `counter` since `since`.
+   */
+  readonly closing?: { readonly counter: number; readonly since: number };
   /** The last drain stopped early. */
   readonly unfinished?: boolean;
   /** A link rejected its parked FIFO messages. The next successful probe starts the retry. */

@@ -2,7 +2,7 @@ import type { NetworkConnector } from "../config/broker-config.ts";
 import { isFifo } from "../destination/fifo.ts";
 import type { LinkId } from "../ids.ts";
 import type { Message } from "../message/message.ts";
-import type { FifoBlockers } from "./fifo.ts";
+import { type FifoBlockers, planWaitForLink } from "./fifo.ts";
 import type { Plan } from "./plan.ts";
 import { isEligible, planForCandidate } from "./route.ts";
 import { matchesSelectors } from "./selector-match.ts";
@@ -24,7 +24,7 @@ export function planFeed(
   message: Message,
   { destination, candidates, choosy: filteredSubscribers = [] }: DestinationView,
   connectors: readonly NetworkConnector[],
-  { forLinks: blockedLinks }: Pick<FifoBlockers, "forLinks">,
+  blockers: Omit<FifoBlockers, "inQueue">,
 ): readonly Plan[] {
   const plans: Plan[] = [];
   const targets = filteredSubscribers
@@ -40,10 +40,9 @@ export function planFeed(
       links.set(candidate.link, candidate);
     }
   }
-  for (const [link, candidate] of links) {
-    const reason = candidate.stopped ? "link-stopped" : blockedLinks.get(link);
-    if (reason) plans.push({ action: "park", link, destination, reason });
-    else plans.push(planForCandidate(candidate, { destination }));
+  for (const candidate of links.values()) {
+    const wait = planWaitForLink(candidate, destination, blockers);
+    plans.push(wait ?? planForCandidate(candidate, { destination }));
   }
   return plans.length > 0 ? plans : [{ action: "drop", reason: "no-subscriber" }];
 }

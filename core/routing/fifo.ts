@@ -1,10 +1,11 @@
+import type { Destination } from "../destination/destination.ts";
 import type { LinkId } from "../ids.ts";
 import { getSharedQueueGroup } from "../message/group.ts";
 import type { Hash, Message } from "../message/message.ts";
 import { getPlanLink, type Plan } from "./plan.ts";
 import { planForCandidate, type Route, type RoutingContext, routeQueue } from "./route.ts";
 import { buildShareCycle } from "./shares.ts";
-import type { Candidate, DestinationView } from "./view.ts";
+import type { Candidate, DestinationView, LinkCandidate } from "./view.ts";
 
 /** Where earlier messages of a FIFO destination are waiting. Later ones must not overtake them. */
 export interface FifoBlockers {
@@ -15,6 +16,23 @@ export interface FifoBlockers {
    * or earlier messages wait in its undelivered queue (`behind-parked`).
    */
   readonly forLinks: ReadonlyMap<LinkId, "breaker-open" | "behind-parked">;
+  /** Links whose undelivered queue must get no new message, so that it can be proved empty. */
+  readonly closingLinks?: ReadonlySet<LinkId>;
+}
+
+/**
+ * Returns how a message with a fixed route waits for its link, or undefined if the link is free. It
+ * is parked, unless the link's undelivered queue is closing.
+ */
+export function planWaitForLink(
+  { link, stopped }: LinkCandidate,
+  destination: Destination,
+  { forLinks, closingLinks }: Omit<FifoBlockers, "inQueue">,
+): Plan | undefined {
+  const reason = stopped ? "link-stopped" : forLinks.get(link);
+  if (reason === "behind-parked" && closingLinks?.has(link))
+    return { action: "retry", reason, destination };
+  return reason && { action: "park", link, destination, reason };
 }
 
 /**

@@ -75,6 +75,8 @@ type SendReason =
   | "temporary-destination"
   /** A promotion has given the queue to the link's peer. */
   | "demoted"
+  /** The target is a FIFO queue at its home, or the link that leads there. */
+  | "home"
   /** A subscriber's selector matched. */
   | "selected"
   /** The message was set aside, and its target is tried again. */
@@ -136,6 +138,12 @@ type DeadLetterReason =
   | "target-refused"
   | "reply-queue-gone";
 type RetryReason =
+  /** FIFO: the link's undelivered queue is closing. */
+  | "behind-parked"
+  /** A planned promotion is moving the queue's home. */
+  | "home-moving"
+  /** The route to the queue's home leads back to a broker that sent the message here. */
+  | "home-differs"
   | "behind-set-aside"
   | "behind-replay"
   | "unknown-destination"

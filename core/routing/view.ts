@@ -115,6 +115,8 @@ export interface DestinationView {
     /** FIFO queues: until then, new messages wait here, so that a count can find the link empty. */
     readonly pausedUntil?: number;
   };
+  /** FIFO queues with a home: where this broker's routes take their messages. */
+  readonly home?: BrokerId;
   /** FIFO queues: set while earlier messages may be on routes that their groups have left. */
   readonly handover?: Handover;
   /** FIFO queues: the highest counter of a `late-send` event, which dispatch waits to see here. */

@@ -8,10 +8,12 @@ import type { FaultMonitor } from "./monitor.ts";
 const waitingReasons: ReadonlySet<string | undefined> = new Set([
   "behind-group",
   "behind-its-group",
+  "behind-parked",
   "behind-replay",
   "behind-set-aside",
   "duplicate",
   "handover",
+  "home-moving",
   "in-progress",
   "not-ready",
   "not-running",

@@ -65,10 +65,20 @@ export function isFifoBacklog(target: DrainableQueue): boolean {
  * Whether a queue holds messages that a newer message must not overtake. This is true until a full
  * scan has covered every held message and left none. The reads are strongly consistent.
  */
-export async function hasBacklog(
+export async function hasBacklog(ports: BacklogPorts, target: DrainableQueue): Promise<boolean> {
+  return (await readBacklogState(ports, target)).hasBacklog;
+}
+
+export interface BacklogState {
+  readonly hasBacklog: boolean;
+  /** For a link's parked FIFO messages: set until a count has proved that none is left. */
+  readonly closingSince: number | undefined;
+}
+
+export async function readBacklogState(
   { stateStore, counters }: BacklogPorts,
   target: DrainableQueue,
-): Promise<boolean> {
+): Promise<BacklogState> {
   const [drain, counter] = await Promise.all([
     // Adding 0 reads a counter.
     stateStore.read("drain", "", getBacklogKey(target)),
@@ -76,7 +86,10 @@ export async function hasBacklog(
   ]);
   // The last full scan recorded the counter value that it covered and how many messages it left.
   const lastScan = drain?.value.lastScan ?? { counter: 0, left: 0 };
-  return counter > lastScan.counter || lastScan.left > 0;
+  return {
+    hasBacklog: counter > lastScan.counter || lastScan.left > 0,
+    closingSince: drain?.value.closing?.since,
+  };
 }
 
 export interface BacklogPorts {

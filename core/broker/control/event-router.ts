@@ -1,3 +1,4 @@
+import { findHomedQueue } from "../../config/homes.ts";
 import type { BrokerRecord } from "../../model/records.ts";
 import { getBacklogCounterName } from "../backlog/queues.ts";
 import { checkHandover, handleHandoverCount } from "../handover/control/check.ts";
@@ -19,6 +20,7 @@ import { checkBacklog } from "./maintenance/backlog-check.ts";
 import { applyDeployment } from "./maintenance/deploy.ts";
 import { checkPromotion } from "./promotion/check.ts";
 import { applyPromotion, remindPeer } from "./promotion/decisions.ts";
+import { applyHomeMoveNews, checkHomeMove } from "./promotion/home-move.ts";
 import { requestDeletion } from "./reconcile/inactive.ts";
 import { checkSetAside, handleSetAsideDrained } from "./set-aside/check.ts";
 import { openSetAside } from "./set-aside/entries.ts";
@@ -78,6 +80,12 @@ export async function applyEvent(
     case "check-promotion":
       await checkPromotion(ports, broker, event.peer, now);
       return noEffects;
+    case "home-move":
+      await applyHomeMoveNews(ports, event);
+      return noEffects;
+    case "check-home-move":
+      await checkHomeMove(ports, event.peer, now);
+      return noEffects;
     case "deployed":
       return applyDeployment(ports, broker, now);
     case "scheduled":
@@ -97,6 +105,9 @@ export async function applyEvent(
       else await checkBacklog(ports, event.queue, now, event.due);
       return noEffects;
     case "rejected":
+      // A homed queue's messages wait in their source queues, which keeps them on one route.
+      if (event.target.to === "queue" && findHomedQueue(broker.config, event.target.destination))
+        return { destinations: [], dropped: "a queue with a home sets nothing aside" };
       await openSetAside(ports, event.target, event.why, now);
       return noEffects;
     case "handover":

@@ -156,6 +156,7 @@ async function storeConfiguration(
       ...((hasRows || stored?.hasScheduled) && { hasScheduled: true }),
       ...(stored?.setAside && { setAside: stored.setAside }),
       ...(promotions?.length && { promotions }),
+      ...(config.homes && stored?.homeMoves && { homeMoves: stored.homeMoves }),
       ...planUpgrade(stored, config),
     };
   });

@@ -1,6 +1,7 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { maxClockSkewMs } from "../../config/timing.ts";
 import type { BrokerId, LinkId } from "../../ids.ts";
+import { isForced } from "../../link/promotion.ts";
 import type { ControlEvent } from "../../model/events.ts";
 import type { StateStore } from "../../ports/state.ts";
 import type { BrokerIdentity } from "../identity.ts";
@@ -68,11 +69,15 @@ function getClockCounter(event: ControlEvent): number | undefined {
   return event.event === "closing" || event.event === "probe-reply" ? event.counter : undefined;
 }
 
-function mayPeerSend(
-  { broker: self, connectors }: BrokerConfig,
-  peer: BrokerId,
-  event: ControlEvent,
-): boolean {
+/** Whether a promotion can move a home between this broker and the peer. */
+function isPartner({ broker: self, homes = [] }: BrokerConfig, peer: BrokerId): boolean {
+  return homes.some(({ home, standby }) =>
+    [self, peer].every((id) => id === home || id === standby),
+  );
+}
+
+function mayPeerSend(config: BrokerConfig, peer: BrokerId, event: ControlEvent): boolean {
+  const { broker: self, connectors } = config;
   const connects = (id: LinkId | undefined, source: BrokerId, target: BrokerId): boolean =>
     connectors.some(({ link, from, to }) => link === id && from === source && to === target);
   switch (event.event) {
@@ -92,6 +97,12 @@ function mayPeerSend(
         : connects(event.path.at(-1), peer, self);
     case "promotion":
       return event.sender === peer && [event.promotion.from, event.promotion.to].includes(peer);
+    case "home-move": {
+      const { move } = event;
+      const pairs = [move, move.decision].map(({ from, to }) => [from, to]);
+      const isPair = pairs.every((pair) => pair.includes(self) && pair.includes(peer));
+      return event.sender === peer && isPair && !isForced(move.decision) && isPartner(config, peer);
+    }
     default:
       return false;
   }

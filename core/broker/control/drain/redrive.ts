@@ -10,6 +10,7 @@ import {
   hasBacklog,
 } from "../../backlog/queues.ts";
 import { brokerRow, drainRows, linkRows, readBrokerRecord } from "../../state/rows.ts";
+import { finishClosing } from "./parked.ts";
 import {
   type DrainSchedulerPorts,
   getDrainPacing,
@@ -36,6 +37,7 @@ export async function requestRedrive(
   const breakers = listOpenBreakers(await readBrokerRecord(ports.stateStore), { fifo: true });
   // A stopped link keeps its parked messages until it starts, unless it is being removed.
   if (!fifo || mustHoldParkedMessages(record, connector) || breakers.includes(link)) return;
+  await finishClosing(ports, link, now);
   const queue = getFifoUndeliveredQueue(link);
   // Adding 0 reads the counter. `viewRevision` is 0 because this queue has no view: its messages
   // can only go to the link.

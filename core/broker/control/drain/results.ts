@@ -5,6 +5,7 @@ import { createBacklogCheck, createBacklogCheckIfNear } from "../../backlog/chec
 import { getBacklogKey, isFifoBacklog } from "../../backlog/queues.ts";
 import { drainRows } from "../../state/rows.ts";
 import { checkBlockedFifoQueues, includeHiddenMessages } from "./fifo.ts";
+import { trackClosing } from "./parked.ts";
 import {
   type DrainSchedulerPorts,
   getLateBacklogWindowSeconds,
@@ -54,7 +55,8 @@ export async function recordDrainResult(
   const result = await includeHiddenMessages(ports, reported, now);
   const drain = limitDueTime({ ...result, reason: getStopReason(result) }, stored.value, now);
   const record = buildDrainRecord(stored.value, drain, now);
-  await drainRows(ports.stateStore).write(key, record, stored);
+  const closing = await trackClosing(ports, stored.value, reported, now);
+  await drainRows(ports.stateStore).write(key, { ...record, ...(closing && { closing }) }, stored);
 
   const checks = planFollowUpChecks(ports, stored.value, drain, now);
   if (checks.length > 0) await ports.events.send(checks);

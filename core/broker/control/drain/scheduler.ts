@@ -30,6 +30,8 @@ export interface DrainSchedulerPorts {
   readonly events: EventSender;
   /** The Lambda timeout of the dispatch function. */
   readonly handlerTimeoutMs: number;
+  readonly depthLagMs: number;
+  clock(): number;
 }
 
 /** What the last full scan of a queue covered. */

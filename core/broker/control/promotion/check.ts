@@ -1,3 +1,4 @@
+import { toQueue } from "../../../config/homes.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { isFifo } from "../../../destination/fifo.ts";
@@ -24,7 +25,7 @@ import { drainRows, viewRows } from "../../state/rows.ts";
 import { startDrain, untrackedDrainOptions } from "../drain/scheduler.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import { setStage } from "./decisions.ts";
-import { createPromotionCheck } from "./events.ts";
+import { createAnnouncement, createPromotionCheck } from "./events.ts";
 
 /** Dispatch can park a message this much later, when it takes over the claim of a crashed send. */
 const secondScanDelayMs = 600_000;
@@ -57,13 +58,24 @@ export async function checkPromotion(
     await recoverQueues(ports, parked, now < secondScanAt ? since : secondScanAt, now);
     return;
   }
+  // A queue with a home waits for the replay and the parked messages without a time limit.
+  const mustFinish = stage === "releasing" && takesOverHome(broker, promotion);
+  const isReplayRunning = mustFinish
+    ? promotion.replayingUntil !== undefined
+    : isReplaying(promotion, now);
   const isFinished =
     stage === "clearing"
       ? await clearBacklogs(ports, broker, promotion, since, now)
-      : await releaseParked(ports, parked, promotion, since, now);
-  if (!isFinished && now < getStageDeadline(promotion)) return;
-  await setStage(ports.stateStore, promotion, stage === "clearing" ? "releasing" : "done", now);
-  await ports.events.send([createPromotionCheck(self, promotion)]);
+      : await releaseParked(ports, parked, isReplayRunning, since, now);
+  if (!isFinished && (mustFinish || now < getStageDeadline(promotion))) return;
+  const nextStage = stage === "clearing" ? "releasing" : "done";
+  const advanced = await setStage(ports.stateStore, promotion, nextStage, now);
+  const announcements = mustFinish ? [createAnnouncement(self, advanced)] : [];
+  await ports.events.send([createPromotionCheck(self, promotion), ...announcements]);
+}
+
+function takesOverHome(broker: BrokerRecord, { from }: Promotion): boolean {
+  return (broker.config.homes ?? []).some((queue) => findDemotion(broker, from, toQueue(queue)));
 }
 
 /** A consumer may return a message to its private queue long after the first drain. */
@@ -101,13 +113,13 @@ async function clearBacklogs(
 async function releaseParked(
   ports: ControlPorts,
   parked: readonly DrainableQueue[],
-  promotion: Promotion,
+  isReplayRunning: boolean,
   since: number,
   now: number,
 ): Promise<boolean> {
   const standard = parked.filter((queue) => !isFifoBacklog(queue));
   await recoverQueues(ports, standard, since, now);
-  if (isReplaying(promotion, now)) return false;
+  if (isReplayRunning) return false;
   return recoverQueues(ports, parked.filter(isFifoBacklog), since, now);
 }
 

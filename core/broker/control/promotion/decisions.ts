@@ -20,6 +20,7 @@ import {
   createReminder,
   repeatForAMinute,
 } from "./events.ts";
+import { deferUntilHomesMove } from "./home-move.ts";
 
 type PromotionEvent = Extract<ControlEvent, { event: "promotion" }>;
 
@@ -43,6 +44,9 @@ export async function applyPromotion(
   const self = broker.config.broker;
   const dropped = findRefusal(broker, event.promotion);
   if (dropped) return { destinations: [], dropped };
+  const mayMoveHomes = broker.config.homes && !event.sender && !isForced(event.promotion);
+  if (mayMoveHomes && (await deferUntilHomesMove(ports, event.promotion)))
+    return { destinations: [] };
   const promotion = await updatePromotion(stateStore, event.promotion, (stored) =>
     mergePromotion(self, stored, event, now),
   );

@@ -1,14 +1,19 @@
 import type { BrokerId } from "../../../ids.ts";
-import { getPeer, type Promotion } from "../../../link/promotion.ts";
+import { isMoveRunning } from "../../../link/home.ts";
+import { getPeer, isForced, type Promotion } from "../../../link/promotion.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { OutgoingEvent } from "../../../ports/control.ts";
 
 const repeatDelaysSeconds = Array.from({ length: 11 }, (_, index) => 5 * (index + 1));
 
 /** Lists a tick's events. It also announces confirmed decisions, which repairs a restored table. */
-export function listPromotionEvents({ config, promotions = [] }: BrokerRecord): OutgoingEvent[] {
+export function listPromotionEvents(broker: BrokerRecord): OutgoingEvent[] {
+  const { config, promotions = [], homeMoves = [] } = broker;
   const self = config.broker;
-  return promotions.flatMap((promotion) => {
+  const moveChecks = homeMoves
+    .filter((move) => isMoveRunning(broker, move))
+    .flatMap(({ decision }) => createHomeMoveChecks(self, getPeer(decision, self)));
+  const promotionEvents = promotions.flatMap((promotion) => {
     const events = [createAnnouncement(self, promotion)];
     if (promotion.acknowledgedAt === undefined)
       events.push(...repeatForAMinute(createReminder(self, promotion)));
@@ -20,6 +25,7 @@ export function listPromotionEvents({ config, promotions = [] }: BrokerRecord): 
       ...(promotion.progress?.stage === "done" ? [] : repeatForAMinute(check)),
     ];
   });
+  return [...promotionEvents, ...moveChecks];
 }
 
 /** Each tick schedules its own repeats, so there is no chain of events that could break or fork. */
@@ -28,7 +34,10 @@ export function repeatForAMinute(event: OutgoingEvent): OutgoingEvent[] {
 }
 
 export function createAnnouncement(self: BrokerId, stored: Promotion): OutgoingEvent {
-  const { progress: _, replayingUntil: _until, ...promotion } = stored;
+  const { progress, replayingUntil, ...decision } = stored;
+  const hasReplayed =
+    stored.to === self && isForced(stored) && progress?.stage === "done" && !replayingUntil;
+  const promotion = hasReplayed ? { ...decision, isReplayed: true } : decision;
   return { to: getPeer(stored, self), event: { event: "promotion", promotion, sender: self } };
 }
 
@@ -38,4 +47,10 @@ export function createReminder(self: BrokerId, promotion: Promotion): OutgoingEv
 
 export function createPromotionCheck(self: BrokerId, promotion: Promotion): OutgoingEvent {
   return { to: self, event: { event: "check-promotion", peer: getPeer(promotion, self) } };
+}
+
+/** Lists the checks of a home move until the next tick. */
+export function createHomeMoveChecks(self: BrokerId, peer: BrokerId): OutgoingEvent[] {
+  const check: OutgoingEvent = { to: self, event: { event: "check-home-move", peer } };
+  return [check, ...repeatForAMinute(check)];
 }

@@ -1,6 +1,7 @@
 import { canAutoCreate } from "../../../config/auto-create.ts";
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { getConnectorFilter } from "../../../config/connector-filter.ts";
+import { findHomedQueue } from "../../../config/homes.ts";
 import { hasSqsRedrive } from "../../../config/redelivery.ts";
 import type { DemandGroup } from "../../../demand/demand.ts";
 import { findDirectRoute } from "../../../demand/direct.ts";
@@ -25,6 +26,7 @@ import {
 import { getNextHandoverCheck, listRetainedSubscriptions } from "../virtual/link-handover.ts";
 import type { VirtualState } from "../virtual/state.ts";
 import { buildLinkCandidates, buildLocalCandidates, listKnownSubscribers } from "./candidates.ts";
+import { buildHomeRouting } from "./home.ts";
 import { getRecreateTime } from "./removal.ts";
 
 /** The state that a destination should have on this broker. */
@@ -107,6 +109,11 @@ function planQueueRouting(
   demand: DemandByLink,
 ): Routing {
   const { destination } = snapshot;
+  const homedQueue = findHomedQueue(snapshot.config, destination);
+  if (homedQueue) {
+    const homeRouting = buildHomeRouting(snapshot, homedQueue, live);
+    return { ...noRouting, view: { destination, ...homeRouting, localSubscribers: false } };
+  }
   const receivers = [
     ...buildLocalCandidates(live, hasSqsRedrive(snapshot.config, destination)),
     ...buildLinkCandidates(demand, getStoppedLinks(snapshot)),

@@ -40,6 +40,7 @@ function toCanonicalJson(content: ViewContent): string {
     content.direct,
     content.directRegion,
     content.outages,
+    content.home,
     content.handover,
     content.demotion,
     content.isTopicFeedOpen,

@@ -12,7 +12,7 @@ import { rejectedRetryMs } from "../../backlog/check-events.ts";
 import { checkParkedReceipts } from "../../standby/parked-receipts.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes } from "../plan/planner.ts";
-import { markIfLate } from "../plan/promotion.ts";
+import { getReplayWaitTime, markIfLate } from "../plan/promotion.ts";
 import { keepBehindSetAside } from "../plan/set-aside.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
@@ -58,7 +58,7 @@ export async function recoverParked(
     else if (!takeover || !isForced(takeover)) continue;
     else if (
       takeover.progress?.stage === "routing" ||
-      (queue.fifo && precedesRelease(takeover, now))
+      (queue.fifo && precedesRelease(takeover, getReplayWaitTime(broker, message, now)))
     )
       waiting.push({ record, status: "stays", retryAt: now + rejectedRetryMs });
     else toRelease.push({ record, message });

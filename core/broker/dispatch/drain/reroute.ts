@@ -21,7 +21,7 @@ import { createDecoder } from "../shared/source.ts";
 import type { DeliveryOptions, PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { notePlans } from "../standby/stays.ts";
 import { recoverParked } from "./promotion.ts";
-import { resendToLink, resendTopicPack, type UndeliveredQueue } from "./resend.ts";
+import { resendPack, resendToLink, type UndeliveredQueue } from "./resend.ts";
 import { toRerouteResult } from "./result.ts";
 import { needsRouting, resendSetAside } from "./set-aside.ts";
 import type { RerouteResult } from "./types.ts";
@@ -56,7 +56,7 @@ export async function rerouteRecords(
   const results = await processInWaves<BacklogRecord, RerouteResult>(records, rerouteWave, {
     processRun: async (run) => {
       if (queue.to === "undelivered")
-        return isRecovery ? [] : resendTopicPack(bufferedPorts, broker, queue, run, now);
+        return isRecovery ? [] : resendPack(bufferedPorts, broker, queue, run, now);
       if (queue.to === "set-aside") return [];
       return rerouteRun(bufferedPorts, broker, queue, run, now, hasTimeLeft);
     },

@@ -1,7 +1,8 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { findHomedQueue } from "../../../config/homes.ts";
 import { mapSelected } from "../../../delivery/map-selected.ts";
 import { hasTargetFailed } from "../../../delivery/rejection.ts";
-import { toDestinationKey } from "../../../destination/destination.ts";
+import { type Destination, toDestinationKey } from "../../../destination/destination.ts";
 import type { LinkId } from "../../../ids.ts";
 import { isForced } from "../../../link/promotion.ts";
 import { readHeaderDestination } from "../../../message/decode/decode.ts";
@@ -74,10 +75,11 @@ export async function resendToLink(
 }
 
 /**
- * Resends the leading records of one FIFO topic group as a pack, and returns their results. There
- * may be none. New messages are parked behind these, so a slower drain would never catch up.
+ * Resends the leading records of one FIFO group as a pack, and returns their results. There may be
+ * none. It serves topics and queues with a home. Their new messages are parked behind these, so a
+ * slower drain would never catch up.
  */
-export async function resendTopicPack(
+export async function resendPack(
   ports: IntakePorts,
   broker: BrokerRecord,
   queue: UndeliveredQueue,
@@ -85,18 +87,31 @@ export async function resendTopicPack(
   now: number,
 ): Promise<readonly RerouteResult[]> {
   const [first] = records;
-  const topic = first && readHeaderDestination(first);
-  // A forced promotion can take single records away from their link.
-  if (!first || topic?.kind !== "topic" || broker.promotions?.some(isForced)) return [];
-  const { enableAudit, rateLimit } = resolvePolicy(broker.config.destinationPolicies ?? [], topic);
-  if (!broker.packLinks?.includes(queue.link) || !enableAudit || rateLimit > 0) return [];
+  const destination = first && readHeaderDestination(first);
+  if (!destination || !mayPack(broker, queue.link, destination)) return [];
   const packed = records.slice(0, countPackable(records));
   if (packed.length < 2) return [];
   // The id covers every record, so that SQS never drops a pack that has a new one.
   const carrier = { ...first, id: packed.map(({ id }) => id).join() };
-  const wire = encodePack(packed, toDestinationKey(topic));
+  const wire = encodePack(packed, toDestinationKey(destination));
   const [result] = await resendToLink(ports, broker, queue, [carrier], now, [wire]);
+  if (ports.copies && result?.status === "moved") {
+    const followers = decodeQueueMessages(ports.identity, broker, queue, packed.slice(1));
+    noteUnparked(ports.copies, queue.link, followers);
+  }
   return result ? packed.map((record) => ({ ...result, record })) : [];
+}
+
+function mayPack(
+  { config, promotions, packLinks }: BrokerRecord,
+  link: LinkId,
+  destination: Destination,
+): boolean {
+  if (destination.kind !== "topic" && !findHomedQueue(config, destination)) return false;
+  // A forced promotion can take single records away from their link.
+  if (promotions?.some(isForced) || !packLinks?.includes(link)) return false;
+  const { enableAudit, rateLimit } = resolvePolicy(config.destinationPolicies ?? [], destination);
+  return enableAudit && rateLimit === 0;
 }
 
 /** Returns, for each record, the time until which it must wait, or `undefined` if it may go. */

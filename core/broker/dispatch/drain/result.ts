@@ -1,8 +1,12 @@
 import { isComplete } from "../../../delivery/deliver.ts";
 import type { BacklogRecord } from "../../../ports/queues.ts";
+import type { Reason } from "../../../routing/plan.ts";
 import { rejectedRetryMs } from "../../backlog/check-events.ts";
 import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 import type { RerouteResult } from "./types.ts";
+
+/** These waits end without a change that would make control start another drain. */
+const retriedReasons: readonly Reason[] = ["group-unavailable", "behind-parked", "not-ready"];
 
 export function toRerouteResult(
   record: BacklogRecord,
@@ -20,7 +24,7 @@ export function toRerouteResult(
   }
   const rateLimited = planned.plan.reason === "rate-limit";
   const base = { record, planned, ...(rateLimited && { rateLimited }) };
-  if (planned.plan.reason === "group-unavailable")
+  if (retriedReasons.includes(planned.plan.reason) && planned.plan.action === "retry")
     return { ...base, status: "failed", retryAt: now + rejectedRetryMs };
   if (!result) return { ...base, status: planned.plan.action === "drop" ? "moved" : "stays" };
   if (isComplete(result)) return { ...base, status: "moved" };

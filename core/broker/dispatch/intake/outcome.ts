@@ -31,6 +31,8 @@ const maxWaitRetrySeconds = 10;
  * this many, each retry takes a second longer, so that the rest last for eight hours.
  */
 const quickReplayRetries = 60;
+/** These retries outlast a home move. The usual back-off then keeps a record for four days. */
+const quickWaitRetries = 80;
 
 /**
  * Decides whether to delete or retry a record, then describes what happened to it.
@@ -133,6 +135,9 @@ function getRetryDelaySeconds(
   if (plan.action !== "retry") return undefined;
   const seconds = getDispatchBackOffSeconds(receiveCount, isFifo(message.destination));
   if (plan.reason === "handover") return Math.min(seconds, maxWaitRetrySeconds);
+  const isShortWait = plan.reason === "home-moving" || plan.reason === "behind-parked";
+  if (isShortWait && receiveCount <= quickWaitRetries)
+    return Math.min(seconds, maxWaitRetrySeconds);
   if (plan.reason !== "behind-replay") return seconds;
   const extraSeconds = Math.max(0, receiveCount - quickReplayRetries);
   return Math.min(seconds, maxWaitRetrySeconds + extraSeconds);

@@ -4,7 +4,15 @@ import type { LinkId } from "../../../ids.ts";
 import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { FifoBlockers } from "../../../routing/fifo.ts";
 import type { DestinationView } from "../../../routing/view.ts";
-import { type BacklogPorts, getFifoUndeliveredQueue, hasBacklog } from "../../backlog/queues.ts";
+import {
+  type BacklogPorts,
+  getFifoUndeliveredQueue,
+  hasBacklog,
+  readBacklogState,
+} from "../../backlog/queues.ts";
+
+/** If control has not closed a link's undelivered queue by then, new messages are parked again. */
+const maxClosingMs = 180_000;
 
 /**
  * Reads what may block sends to these destinations, and returns a lookup by destination.
@@ -12,12 +20,17 @@ import { type BacklogPorts, getFifoUndeliveredQueue, hasBacklog } from "../../ba
  * A link's standard or FIFO circuit breaker opens after a failed send, and then blocks the link's
  * messages of that kind (`breaker-open`). A FIFO message must also wait behind older messages that
  * are held in its queue (`inQueue`) or in its link's undelivered queue (`behind-parked`). Checking
- * that costs two reads per FIFO queue and two per link that a FIFO destination may use.
+ * that costs two reads per FIFO queue without a home, and two per link that a FIFO destination may
+ * use.
+ *
+ * Topics and queues with a home also wait while that undelivered queue is closing. See
+ * core/broker/control/drain/parked.ts.
  */
 export async function readBlockers(
   ports: BacklogPorts,
   views: readonly DestinationView[],
   openBreakers: OpenBreakers,
+  now: number,
 ): Promise<(view: DestinationView) => FifoBlockers> {
   const fifoViews = views.filter(({ destination }) => isFifo(destination));
   const links = new Set(
@@ -27,21 +40,39 @@ export async function readBlockers(
   );
   const standardBlockers = getBreakerBlockers(openBreakers, false);
   const forLinks = getBreakerBlockers(openBreakers, true);
+  const strictBlockers = new Map(forLinks);
+  const closingLinks = new Set<LinkId>();
   const queuesWithBacklog = new Set<DestinationKey>();
+
+  async function readLink(link: LinkId): Promise<void> {
+    const { hasBacklog: hasParked, closingSince } = await readBacklogState(
+      ports,
+      getFifoUndeliveredQueue(link),
+    );
+    if (hasParked) forLinks.set(link, "behind-parked");
+    if (hasParked || closingSince !== undefined) strictBlockers.set(link, "behind-parked");
+    if (closingSince !== undefined && now < closingSince + maxClosingMs) closingLinks.add(link);
+  }
+
+  async function readQueue({ destination }: DestinationView): Promise<void> {
+    if (await hasBacklog(ports, { to: "queue", destination }))
+      queuesWithBacklog.add(toDestinationKey(destination));
+  }
+
   await Promise.all([
-    ...[...links].map(async (link) => {
-      if (!forLinks.has(link) && (await hasBacklog(ports, getFifoUndeliveredQueue(link))))
-        forLinks.set(link, "behind-parked");
-    }),
-    ...fifoViews.map(async ({ destination }) => {
-      if (destination.kind === "queue" && (await hasBacklog(ports, { to: "queue", destination })))
-        queuesWithBacklog.add(toDestinationKey(destination));
-    }),
+    ...[...links].filter((link) => !forLinks.has(link)).map(readLink),
+    ...fifoViews.filter((view) => !hasFixedRoute(view)).map(readQueue),
   ]);
-  return ({ destination }) =>
-    isFifo(destination)
-      ? { inQueue: queuesWithBacklog.has(toDestinationKey(destination)), forLinks }
-      : { inQueue: false, forLinks: standardBlockers };
+  return (view) => {
+    const { destination } = view;
+    if (!isFifo(destination)) return { inQueue: false, forLinks: standardBlockers };
+    if (hasFixedRoute(view)) return { inQueue: false, forLinks: strictBlockers, closingLinks };
+    return { inQueue: queuesWithBacklog.has(toDestinationKey(destination)), forLinks };
+  };
+}
+
+function hasFixedRoute({ destination, home }: DestinationView): boolean {
+  return destination.kind === "topic" || home !== undefined;
 }
 
 function getBreakerBlockers(

@@ -40,7 +40,7 @@ export async function planFeedRoutes(
   ]);
   // A link is blocked while its circuit breaker is open after a failed send. For a FIFO topic, it
   // is also blocked while older messages wait for it.
-  const getBlockers = await readBlockers(ports, [...views.values()], broker);
+  const getBlockers = await readBlockers(ports, [...views.values()], broker, now);
   const getPolicy = createPolicyResolver(config.destinationPolicies);
   const planMessage = ({ message }: RoutableMessage): readonly Plan[] => {
     const { destination } = message;

@@ -1,5 +1,6 @@
 import { isDeclaredOrCreatable } from "../../../config/auto-create.ts";
 import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { findHomedQueue } from "../../../config/homes.ts";
 import { mapSelected } from "../../../delivery/map-selected.ts";
 import { splitComposite } from "../../../destination/composite.ts";
 import {
@@ -45,6 +46,7 @@ import { readBlockers } from "./blockers.ts";
 import { type CapacityLookup, loadCapacity } from "./capacity.ts";
 import { attachDiagnosis } from "./diagnosis.ts";
 import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
+import { planHomeRoute } from "./home.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
 import { markArrivalIfLate } from "./promotion.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
@@ -136,7 +138,7 @@ async function loadContext(
     getCapacity: await loadCapacity(ports.depthEstimates, standardViews, (view) =>
       getPolicy(view.destination),
     ),
-    getBlockers: await readBlockers(ports, queueViews, broker),
+    getBlockers: await readBlockers(ports, queueViews, broker, now),
     rates: await loadRateLimiter(ports, allViews, getPolicy, now),
     prefetch: createPrefetchTracker(config.connectors),
     counters: ports.counters,
@@ -273,10 +275,8 @@ function routeQueueMessage(
   fullView: DestinationView,
 ): Route {
   const { message } = routable;
-  if (isFifo(message.destination)) {
-    const plan = planWithHandover(context, createFifoPlanner(context), routable, fullView);
-    return { route: "plan", plan };
-  }
+  if (isFifo(message.destination))
+    return { route: "plan", plan: planFifoQueueMessage(context, routable, fullView) };
   const { matchingView, options } = prepareQueueRoute(context, routable, fullView);
   const owner = context.groupOwners?.get(message);
   if (owner === "unavailable")
@@ -287,6 +287,19 @@ function routeQueueMessage(
     ...options,
     hasCapacity: context.getCapacity(matchingView),
   });
+}
+
+function planFifoQueueMessage(
+  context: PlanningContext,
+  routable: RoutableMessage,
+  view: DestinationView,
+): Plan {
+  const { broker, now } = context;
+  const queue = findHomedQueue(broker.config, view.destination);
+  if (!queue) return planWithHandover(context, createFifoPlanner(context), routable, view);
+  const blockers = context.getBlockers(view);
+  const rateLimitedUntil = context.rates.getLimitedLinks(routable);
+  return planHomeRoute({ broker, queue, view, blockers, rateLimitedUntil, now }, routable);
 }
 
 function createFifoPlanner(context: PlanningContext): FifoPlanner {

@@ -1,3 +1,4 @@
+import { findHomedQueue } from "../../../config/homes.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { canCarryPromotion, findDemotion, listTakeovers } from "../../../link/demotion.ts";
 import {
@@ -11,7 +12,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import { getPlanLink, type Plan } from "../../../routing/plan.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 import { hasSharedConsumers } from "../../../routing/view.ts";
-import type { RoutableMessage } from "../shared/types.ts";
+import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 
 /**
  * Marks a message from before this broker learnt of its forced demotion.
@@ -47,14 +48,18 @@ export function markArrivalIfLate(broker: BrokerRecord, routable: RoutableMessag
 }
 
 /**
- * Whether a claim's plan names a link that a forced demotion has taken away from the message. The
- * standby may have replayed it, and only the standby can drop the repeat.
+ * Whether a promotion has replaced the route in a claim's plan.
+ * - A home has moved. On its old route, the rest of the message's group would overtake it.
+ * - A forced demotion has taken the link away. The standby may have replayed the message, and only
+ *   the standby can drop the repeat.
  */
 export function isSupersededByPromotion(
   storedPlan: Plan,
-  { destination }: Message,
+  { message: { destination }, plan }: PlannedMessage,
   broker: BrokerRecord,
 ): boolean {
+  if (findHomedQueue(broker.config, destination))
+    return storedPlan.action !== "dead-letter" && getPlanLink(storedPlan) !== getPlanLink(plan);
   const demotion = findDemotion(broker, broker.config.broker, destination);
   return demotion !== undefined && isForced(demotion) && getPlanLink(storedPlan) !== undefined;
 }
@@ -72,8 +77,9 @@ export function planBehindReplay(
   const { message, heldIn, sentAt } = routable;
   const { destination } = message;
   const reason = "behind-replay";
+  const waitTime = getReplayWaitTime(broker, message, now);
   for (const promotion of listTakeovers(broker, destination).filter(isForced)) {
-    if (sentAt !== undefined && mustWaitAtSource(message, promotion, now))
+    if (sentAt !== undefined && mustWaitAtSource(message, promotion, waitTime))
       return { action: "retry", reason, destination };
     const { from, to, progress } = promotion;
     // The primary's messages are earlier than those it still had, so they stay at the front.
@@ -86,6 +92,14 @@ export function planBehindReplay(
     if (back) return { action: "park", link: back.link, destination, reason };
   }
   return undefined;
+}
+
+/**
+ * Returns the time to compare with a forced promotion's deadlines. They never pass for a queue with
+ * a home, because its messages would then overtake those that the promotion has not recovered yet.
+ */
+export function getReplayWaitTime(broker: BrokerRecord, message: Message, now: number): number {
+  return findHomedQueue(broker.config, message.destination) ? 0 : now;
 }
 
 function mustWaitAtSource({ brokerPath }: Message, promotion: Promotion, now: number): boolean {

@@ -121,7 +121,8 @@ export async function loadRateLimiter(
   async function reserve(planned: readonly PlannedMessage[]): Promise<ReadonlySet<PlannedMessage>> {
     const sends = planned.flatMap((entry) => {
       const { destination } = entry.message;
-      const link = getPlanLink(entry.plan);
+      // A parked message takes its slot when a drain sends it.
+      const link = entry.plan.action === "send" ? getPlanLink(entry.plan) : undefined;
       const state = states.get(toDestinationKey(destination));
       return link !== undefined && state ? [{ entry, link, destination, state }] : [];
     });

@@ -107,7 +107,7 @@ function createStrategy(
     sendBatch: (deliveries) => sendToTargets(context, deliveries),
     withPlan: (delivery, storedPlan) => ({
       ...delivery,
-      plan: isSupersededByPromotion(storedPlan, delivery.message, broker)
+      plan: isSupersededByPromotion(storedPlan, delivery, broker)
         ? delivery.plan
         : choosePlanAfterTakeover(storedPlan, delivery.plan, broker.config.connectors),
     }),

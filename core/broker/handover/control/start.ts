@@ -43,7 +43,7 @@ export async function withHandover(
   now: number,
 ): Promise<ViewContent> {
   const { destination } = snapshot;
-  if (destination.kind !== "queue" || !isFifo(destination)) return view;
+  if (destination.kind !== "queue" || !isFifo(destination) || view.home) return view;
   return applyTakeovers(snapshot, await applyCandidateChange(ports, snapshot, view, now));
 }
 
@@ -147,7 +147,7 @@ export async function recordLateSend(
 ): Promise<void> {
   const { destination, route, counter } = event;
   const stored = await viewRows(ports.stateStore).read(destination);
-  if (!stored) return;
+  if (!stored || stored.value.home) return;
   const { value: view } = stored;
   const lateSends = Math.max(view.lateSends ?? 0, counter);
   if (!route && lateSends === view.lateSends) return;

@@ -1,3 +1,4 @@
+import { findHomedQueue } from "../../../config/homes.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import {
   type Destination,
@@ -75,7 +76,7 @@ export function attachGroupRoute(
   const { message, plan } = planned;
   if (message.destination.kind !== "queue" || !isFifo(message.destination)) return planned;
   const view = views.get(toDestinationKey(message.destination));
-  if (!view) return planned;
+  if (!view || findHomedQueue(broker.config, message.destination)) return planned;
   const groupRoute = {
     route: getPlanRoute(plan) ?? getPlanRoute(planner.planUnblocked(planned, view)),
     usesBacklog: plan.action === "hold" || getPlanRoute(plan)?.to === "queue",

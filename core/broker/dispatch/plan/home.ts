@@ -1,0 +1,86 @@
+import { findHomeRoute, type HomedQueue, type HomeRoute } from "../../../config/homes.ts";
+import type { LinkId } from "../../../ids.ts";
+import { findRunningMove, getCurrentHome } from "../../../link/home.ts";
+import { findPromotionBetween, isForced } from "../../../link/promotion.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { type FifoBlockers, planWaitForLink } from "../../../routing/fifo.ts";
+import { getLinkLane, type Plan } from "../../../routing/plan.ts";
+import type { RateLimitedLinks } from "../../../routing/route.ts";
+import { type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
+import type { RoutableMessage } from "../shared/types.ts";
+import { planBehindReplay } from "./promotion.ts";
+
+interface HomeContext {
+  readonly broker: BrokerRecord;
+  readonly queue: HomedQueue;
+  readonly view: DestinationView;
+  readonly blockers: FifoBlockers;
+  readonly rateLimitedUntil: RateLimitedLinks;
+  readonly now: number;
+}
+
+/**
+ * Routes a message of a FIFO queue that has a home. At the home, it enters the queue. Any other
+ * broker sends it over one fixed link, or parks it for that link. A group therefore passes through
+ * one chain of FIFO queues, whatever its consumers do.
+ *
+ * The broker record decides the route, because one write there both moves a home and ends its pause.
+ */
+export function planHomeRoute(context: HomeContext, routable: RoutableMessage): Plan {
+  const { broker, queue, view, now } = context;
+  const { destination } = view;
+  const self = broker.config.broker;
+  if (isPausedByMove(context, routable))
+    return { action: "retry", reason: "home-moving", destination };
+  const behindReplay = planBehindReplay(broker, routable, view, now);
+  if (behindReplay) return behindReplay;
+
+  const route = getCurrentHome(broker, queue) === self ? undefined : findHomeRoute(queue, self);
+  if (route) return planWaitForPeer(context, routable, route) ?? planLinkSend(context, route.link);
+  return hasSharedConsumers(view.candidates)
+    ? { action: "send", target: { to: "queue", destination }, destination, reason: "home" }
+    : { action: "hold", destination, reason: "no-consumer" };
+}
+
+/** The old home still accepts the new home's earlier messages. A drain is never paused. */
+function isPausedByMove(
+  { broker, queue }: HomeContext,
+  { inboundLink, sentAt }: RoutableMessage,
+): boolean {
+  const move = findRunningMove(broker, queue);
+  if (!move || sentAt === undefined) return false;
+  return inboundLink === undefined || inboundLink !== findHomeRoute(queue, move.to)?.link;
+}
+
+/** Keeps a new arrival in its source queue while the route's peer must not get it. */
+function planWaitForPeer(
+  { broker, view: { destination } }: HomeContext,
+  { message, inboundLink, sentAt }: RoutableMessage,
+  { from, to }: HomeRoute,
+): Plan | undefined {
+  if (sentAt === undefined) return undefined;
+  const promotion = findPromotionBetween(broker, from, to);
+  if (promotion) {
+    // The standby's replay sends this broker's earlier messages to the same inbound queue.
+    const awaitsReplay = promotion.from === from && isForced(promotion) && !promotion.isReplayed;
+    return awaitsReplay ? { action: "retry", reason: "behind-replay", destination } : undefined;
+  }
+  if (!inboundLink || !message.brokerPath.includes(to)) return undefined;
+  const why = `brokers ${from} and ${to} name different homes: deploy both from one network file`;
+  return { action: "retry", reason: "home-differs", destination, why };
+}
+
+function planLinkSend({ view, blockers, rateLimitedUntil }: HomeContext, link: LinkId): Plan {
+  const { destination, candidates } = view;
+  const [candidate] = candidates;
+  // Only the view tells whether the link is stopped, and control updates it after the record.
+  if (!view.home || candidate?.to !== "link" || candidate.link !== link)
+    return { action: "retry", reason: "not-ready", destination };
+  const wait = planWaitForLink(candidate, destination, blockers);
+  if (wait) return wait;
+  const until = rateLimitedUntil.get(link);
+  if (until !== undefined)
+    return { action: "park", link, destination, reason: "rate-limit", until };
+  const target = { to: "link", ...getLinkLane(link, destination) } as const;
+  return { action: "send", target, destination, reason: "home" };
+}
