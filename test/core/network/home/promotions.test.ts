@@ -92,7 +92,7 @@ describe("a planned promotion", () => {
     await consumeAt(net, "a");
     const crashes = crashAfterSend(net, "b", ({ wire }) => wire.body === "b-0");
     net.sendInOrder("b", queue, ["b-0"]);
-    await net.run(second);
+    await expect(net.run(second)).rejects.toThrow("the invocation died");
     await decide(net, "a", "b", planned);
     net.sendInOrder("b", queue, ["b-1"]);
     await net.run(15 * minute);
@@ -126,7 +126,7 @@ describe("a forced promotion", () => {
   it("holds new messages at both brokers, however long the replay stalls", async () => {
     const net = await startScene({ hasStandby: true });
     await sendSteadily(net, ["a", "b"], { count: 5 });
-    const { standby } = net.broker("b");
+    const standby = net.broker("b").retained.journals;
     standby.invocation = (ports) =>
       interceptCalls(ports, async (name, call, [target]) => {
         if (name === "queues.send" && String(target).includes("-in-")) throw new Error("denied");
@@ -139,7 +139,8 @@ describe("a forced promotion", () => {
     expect(peek(net, "b").filter((body) => Number(body.slice(2)) >= 5)).toEqual([]);
     standby.invocation = (ports) => ports;
     await net.run(20 * minute);
-    for (const group of ["a", "b"]) expect(ofGroup(group, peek(net, "b"))).toEqual(bodies(group, 30));
+    for (const group of ["a", "b"])
+      expect(ofGroup(group, peek(net, "b"))).toEqual(bodies(group, 30));
   });
 
   it("ends a planned move whose old home is lost", async () => {

@@ -38,7 +38,11 @@ it("moves nothing for consumers at other brokers or with a private queue", async
 it.each([
   ["is cut", (net) => net.cut("a", "b"), (net) => net.heal("a", "b")],
   ["hangs", (net) => net.timeOutSends("b", "a", "hangs"), (net) => net.timeOutSends("b", "a")],
-  ["is stopped", (net) => net.command("b", "to-a", "stop"), (net) => net.command("b", "to-a", "start")],
+  [
+    "is stopped",
+    (net) => net.command("b", "to-a", "stop"),
+    (net) => net.command("b", "to-a", "start"),
+  ],
 ])("parks messages in order while the link %s", async (_, interrupt, restore) => {
   const net = await startScene();
   const consumer = await consumeAt(net, "a");
@@ -72,7 +76,10 @@ it("keeps new messages behind a parked one that a lost receive hides from scans 
 
 it("stops parking under steady traffic, so that other FIFO queues can use the link", async () => {
   const net = await startScene();
-  const [consumer, other] = [await consumeAt(net, "a"), await consumeAt(net, "a", "queue://other.fifo")];
+  const [consumer, other] = [
+    await consumeAt(net, "a"),
+    await consumeAt(net, "a", "queue://other.fifo"),
+  ];
   await net.run(minute);
   net.cut("a", "b");
   await sendSteadily(net, ["b"], { count: 10 });

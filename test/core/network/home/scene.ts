@@ -52,7 +52,11 @@ export async function readMove(net: SimulatedNetwork, at: string) {
 export async function sendSteadily(
   net: SimulatedNetwork,
   brokers: readonly string[],
-  { count, intervalMs = 5 * second, from = 0 }: { count: number; intervalMs?: number; from?: number },
+  {
+    count,
+    intervalMs = 5 * second,
+    from = 0,
+  }: { count: number; intervalMs?: number; from?: number },
 ): Promise<void> {
   for (let index = from; index < from + count; index += 1) {
     for (const at of brokers) net.sendInOrder(at, queue, [`${at}-${index}`]);
