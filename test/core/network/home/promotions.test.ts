@@ -128,8 +128,9 @@ describe("a forced promotion", () => {
     await sendSteadily(net, ["a", "b"], { count: 5 });
     const standby = net.broker("b").retained.journals;
     standby.invocation = (ports) =>
-      interceptCalls(ports, async (name, call, [target]) => {
-        if (name === "queues.send" && String(target).includes("-in-")) throw new Error("denied");
+      interceptCalls(ports, async (name, call) => {
+        const hasStarted = (await readPromotions(net, "b")).length > 0;
+        if (hasStarted && name.startsWith("objects.")) throw new Error("denied");
         return call();
       });
     net.startPromotion("a", "b", { since: "all" });
