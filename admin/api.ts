@@ -114,7 +114,9 @@ export interface Admin {
    */
   promote(request: PromoteRequest): Promise<RecoveryResult>;
   /** Lets `from` serve its own consumers again. @throws SpanMqError `RECOVERY_REFUSED` */
-  endPromotion(request: BrokerPair & Pick<PromoteRequest, "timeoutMs" | "signal">): Promise<void>;
+  endPromotion(
+    request: BrokerPair & Pick<PromoteRequest, "timeoutMs" | "signal" | "onProgress">,
+  ): Promise<void>;
   /** Delivers the messages that a standby has retained again, consumed or not. */
   replay(request: ReplayRequest): Promise<RecoveryResult>;
 

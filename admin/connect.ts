@@ -71,7 +71,10 @@ export function createAdmin(network: AdminNetwork): Admin {
       readBrokers(network, query, (broker) => readBridges(broker, network)),
     getBridge: (name) => findBridge(network, name),
     send: (request) => send(network, request),
-    getDepth: async (request) => (await findQueue(network, request)).depth,
+    getDepth: async (request) => {
+      const { depth, home } = await findQueue(network, request);
+      return home ? { ...depth, home } : depth;
+    },
     browse: (request) => browse(network, request),
     tail: (request) => tail(network, request),
     purge: async (request) => {

@@ -1,11 +1,18 @@
 import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
 import { connectionRows, discoveryRows, durableRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { toQueue } from "../../core/config/homes.ts";
 import { getBridgeInputQueue } from "../../core/config/jms-bridge.ts";
 import { getDeliveryLimit } from "../../core/config/redelivery.ts";
-import { toDestination } from "../../core/destination/destination.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
 import { type DurableKey, formatSubscriptionName } from "../../core/destination/durable-queue.ts";
-import { buildDeclaredPresence, buildDiscoveredPresence } from "../../core/presence/consumers.ts";
+import { getCurrentHome } from "../../core/link/home.ts";
+import type { BrokerRecord } from "../../core/model/records.ts";
+import {
+  buildClientPresence,
+  buildDeclaredPresence,
+  buildDiscoveredPresence,
+} from "../../core/presence/consumers.ts";
 import { getSubscriptionQueue, hasSubscriber } from "../../core/presence/durable.ts";
 import type {
   ConnectionRecord,
@@ -70,7 +77,7 @@ export async function readConnections({
 
 /** Uses one query, where the presence rows would need one for each destination. */
 export async function readConsumers(
-  { stateStore, config }: AdminBroker,
+  { stateStore, config, record }: AdminBroker,
   connections: readonly ConnectionRecord[],
 ): Promise<readonly ConsumerInfo[]> {
   const declared = buildDeclaredPresence(config.consumers);
@@ -87,13 +94,47 @@ export async function readConsumers(
     for (const presence of buildDiscoveredPresence(key, value.found, known))
       consumers.push(describePresence(config, kind, presence));
   }
-  return consumers.sort((a, b) => a.destination.localeCompare(b.destination));
+  return markUnserved(record, connections, consumers).sort((a, b) =>
+    a.destination.localeCompare(b.destination),
+  );
+}
+
+/** Only the current home delivers a homed queue, and only from the queue's own SQS queue. */
+function markUnserved(
+  record: BrokerRecord,
+  connections: readonly ConnectionRecord[],
+  consumers: ConsumerInfo[],
+): ConsumerInfo[] {
+  const { broker, homes } = record.config;
+  if (!homes) return consumers;
+  const presences = connections.flatMap((connection) => buildClientPresence(connection, 0));
+  return consumers.map((consumer) => {
+    const own = presences.filter(({ holder, ownQueue }) => holder === consumer.id && ownQueue);
+    const getsNothingFrom = homes.flatMap((queue) => {
+      const key = toDestinationKey(toQueue(queue));
+      const matches = createNameMatcher(key);
+      // A declared consumer or a function at the standby is there for a promotion.
+      const isPlaced =
+        consumer.kind === "client"
+          ? getCurrentHome(record, queue) === broker
+          : [queue.home, queue.standby].includes(broker);
+      const isServed = isPlaced && !own.some(({ destination }) => matches(destination));
+      return !isServed && matches(consumer.destination) ? [key] : [];
+    });
+    return getsNothingFrom.length > 0 ? { ...consumer, getsNothingFrom } : consumer;
+  });
+}
+
+/** Returns the ids of the consumers that ask for a homed queue and get none of its messages. */
+export function listUnserved(consumers: readonly ConsumerInfo[], key: string): string[] {
+  return consumers.filter((each) => each.getsNothingFrom?.includes(key)).map(({ id }) => id);
 }
 
 export function countConsumers(consumers: readonly ConsumerInfo[], key: string): number {
   const matches = createNameMatcher(key);
   return consumers
     .filter(({ destination, rejected }) => rejected === undefined && matches(destination))
+    .filter(({ getsNothingFrom }) => !getsNothingFrom?.includes(key))
     .reduce((sum, { count }) => sum + count, 0);
 }
 

@@ -56,7 +56,7 @@ function listSharedDifferences(first: BrokerConfig, second: BrokerConfig): strin
   return [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name));
 }
 
-function serializeParts({ brokers, connectors }: BrokerConfig): Map<string, string> {
+function serializeParts({ brokers, connectors, homes = [] }: BrokerConfig): Map<string, string> {
   const parts = new Map<string, string>();
   for (const broker of brokers)
     parts.set(`broker ${broker.id}`, serializeSharedConfig({ brokers: [broker], connectors: [] }));
@@ -65,6 +65,7 @@ function serializeParts({ brokers, connectors }: BrokerConfig): Map<string, stri
       `link ${formatLinkName(each, connectors)}`,
       serializeSharedConfig({ brokers: [], connectors: [each] }),
     );
+  for (const queue of homes) parts.set(`home of ${queue.name}`, JSON.stringify(queue));
   return parts;
 }
 
@@ -72,6 +73,7 @@ function getOwnSettings(config: BrokerConfig): Readonly<Record<string, unknown>>
   const {
     brokers: _brokers,
     connectors: _connectors,
+    homes: _homes,
     hasTopicFeeds: _derived,
     primaries,
     ...settings

@@ -1,9 +1,11 @@
 import type { QueueEndpoint } from "../../aws/shared/addresses.ts";
 import { SpanMqError } from "../../client/internal.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import { isPattern } from "../../core/destination/filter.ts";
+import { getCurrentHome } from "../../core/link/home.ts";
 import { readDurables } from "../destinations/consumers.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { parseName } from "../shared/names.ts";
@@ -15,6 +17,8 @@ export interface FoundQueue extends QueueReading {
   readonly broker: AdminBroker;
   readonly destination: Destination;
   readonly queue: QueueEndpoint;
+  /** The queue's home as this broker knows it, if that is another broker. */
+  readonly home: string | undefined;
 }
 
 /** Finds and measures the SQS queue of a queue or a durable subscription. */
@@ -26,10 +30,13 @@ export async function findQueue(network: AdminNetwork, request: QueueRef): Promi
       ? await findSubscriptionQueue(broker, toDestinationKey(destination), request.subscription)
       : getSharedQueue(broker, destination);
   const reading = await readQueue(broker, queue);
-  if (reading.exists) return { ...reading, broker, destination, queue };
+  const homed = findHomedQueue(broker.config, destination);
+  const current = homed && getCurrentHome(broker.record, homed);
+  const home = current === request.broker ? undefined : current;
+  if (reading.exists) return { ...reading, broker, destination, queue, home };
   throw new SpanMqError(
     `broker ${request.broker} has no ${toDestinationKey(destination)}: ` +
-      '"spanmq destinations" lists its queues',
+      (home ? `its home is ${home}` : '"spanmq destinations" lists its queues'),
     { code: "DESTINATION_NOT_FOUND" },
   );
 }

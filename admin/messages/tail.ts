@@ -52,6 +52,10 @@ async function tailTopic(
 async function tailQueue(network: AdminNetwork, request: TailRequest): Promise<void> {
   const { signal, onMessage, onReady } = request;
   const found = await findQueue(network, request);
+  if (found.home)
+    throw new SpanMqError(`${request.destination} has its home at ${found.home}: tail it there`, {
+      code: "INVALID_ARGUMENT",
+    });
   checkTailable(found);
   const { broker, queue } = found;
   onReady?.();

@@ -1,5 +1,6 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { canForward } from "../../core/config/connector-filter.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { findStandby } from "../../core/config/standby.ts";
 import { type Destination, toDestination } from "../../core/destination/destination.ts";
@@ -41,6 +42,7 @@ export function listCoverageGaps(
       (queue) =>
         isProtected(queue) &&
         !findStandby(config, peer, queue) &&
+        findHomedQueue(config, queue)?.home !== primary &&
         links.some((link) => canForward(link, queue)),
     );
   if (!journal) return gaps;

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
 import { requireOptions, SpanMqError } from "../../client/internal.ts";
 import { maxQueueDelayMs } from "../../core/broker/schedule/resend.ts";
@@ -5,9 +6,11 @@ import { findScheduled } from "../../core/broker/schedule/store.ts";
 import { canForward } from "../../core/config/connector-filter.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
+import { awsDepthLagMs, getCountSettleMs } from "../../core/config/timing.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
 import { findDemotion } from "../../core/link/demotion.ts";
+import { maxHomeMoveMs } from "../../core/link/home.ts";
 import {
   findPromotionBetween,
   getNextEpoch,
@@ -20,9 +23,21 @@ import { type AdminBroker, sendOperatorEvent } from "../shared/broker.ts";
 import type { AdminNetwork } from "../shared/network.ts";
 import { countMessages, readQueue } from "../shared/queues.ts";
 import { listConsumerQueues } from "../status/backlogs.ts";
-import type { BrokerPair, PromoteRequest, RecoveryResult } from "../types/standby.ts";
+import type {
+  BrokerPair,
+  HomeMoveProgress,
+  PromoteRequest,
+  RecoveryResult,
+} from "../types/standby.ts";
+import { findRunningDecision, planHomeMove, readHomeMove } from "./home-move.ts";
 import { sumCounts } from "./job.ts";
-import { checkWaitOptions, type Reading, type WaitOptions, waitForRecovery } from "./wait.ts";
+import {
+  checkWaitOptions,
+  defaultTimeoutMs,
+  type Reading,
+  type WaitOptions,
+  waitForRecovery,
+} from "./wait.ts";
 
 /** How many messages wait at the broker that gives up its queues, by destination. */
 type Backlogs = ReadonlyMap<string, number>;
@@ -31,33 +46,47 @@ type Backlogs = ReadonlyMap<string, number>;
 const maxCountedRows = 1_000;
 /** A broker acts on a promotion, and SQS updates its counts, within this time. */
 const settleMarginMs = 60_000;
+/** For a broker that was deployed before its record had `countSettleMs`. */
+const defaultSettleMs = getCountSettleMs({ handlerTimeoutMs: 60_000, depthLagMs: awsDepthLagMs });
 
 /** Tells both brokers of the promotion, and waits until `from` has moved its messages. */
 export async function promotePlanned(
   network: AdminNetwork,
   request: PromoteRequest,
 ): Promise<RecoveryResult> {
-  const [source, target] = await openPair(network, request);
-  const promotion = decide(source, target, { isPlanned: true });
+  const pair = await openPair(network, request);
+  const [source, target] = pair;
+  const wanted = decide(source, target, { isPlanned: true });
+  const promotion = findRunningDecision(pair, wanted) ?? wanted;
   const initial = await measureBacklogs(source, promotion);
   requireLink(source, promotion, [...initial.keys()]);
   const current = findPromotionBetween(source.record, promotion.from, promotion.to);
   if (current && isForced(current) && current.from === promotion.to)
-    await requireMovedBacklog(target, current);
-  if (request.dryRun) return describeProgress(promotion, initial, initial);
-  await sendOperatorEvent(target, { event: "promotion", promotion });
+    await requireMovedBacklog(target, current, request);
+  const homeMove = await planHomeMove(pair, promotion);
+  if (request.dryRun)
+    return { ...describeProgress(promotion, initial, initial), ...(homeMove && { homeMove }) };
+  if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
   const lowest = new Map(initial);
-  return waitForRecovery(async (): Promise<Reading> => {
-    const unconfirmed = await findUnconfirmed(network, promotion);
-    const left = await measureBacklogs(source, promotion);
-    // New messages can raise a depth again, which must not turn the progress back.
-    for (const [queue, messages] of lowest)
-      lowest.set(queue, Math.min(messages, left.get(queue) ?? 0));
-    const progress = describeProgress(promotion, initial, lowest);
-    if (unconfirmed) return { progress, waitingFor: unconfirmed };
-    if ([...left.values()].every((messages) => messages === 0)) return { progress };
-    return { progress, waitingFor: `broker ${promotion.from} to move its messages` };
-  }, request);
+  let settledAt: number | undefined;
+  return waitForRecovery(
+    async (): Promise<Reading> => {
+      const { waitingFor, ...moving } = await readDecision(network, promotion, homeMove);
+      // `from` confirms once it has stopped routing messages to its own queues.
+      if (!waitingFor) settledAt ??= Date.now() + getSettleMs(source);
+      const isSettled = settledAt !== undefined && Date.now() >= settledAt;
+      const left = await measureBacklogs(source, promotion);
+      // New messages can raise a depth again, which must not turn the progress back.
+      for (const [queue, messages] of lowest)
+        lowest.set(queue, Math.min(messages, left.get(queue) ?? 0));
+      const progress = { ...describeProgress(promotion, initial, lowest), ...moving };
+      if (waitingFor) return { progress, waitingFor };
+      if (!isSettled) return { progress, waitingFor: "SQS's counts to settle", isSettling: true };
+      if ([...left.values()].every((messages) => messages === 0)) return { progress };
+      return { progress, waitingFor: `broker ${promotion.from} to move its messages` };
+    },
+    withMoveTimeout(request, homeMove),
+  );
 }
 
 /** Lets `from` deliver its own messages again. The messages that were moved stay at `to`. */
@@ -67,8 +96,10 @@ export async function endPromotion(
 ): Promise<void> {
   requireOptions("endPromotion", request);
   checkWaitOptions(request);
-  const [source, target] = await openPair(network, request);
-  const promotion = decide(source, target, { isEnded: true });
+  const pair = await openPair(network, request);
+  const [source, target] = pair;
+  const wanted = decide(source, target, { isEnded: true });
+  const promotion = findRunningDecision(pair, wanted) ?? wanted;
   const { from, to } = promotion;
   const current = findPromotionBetween(target.record, from, to);
   if (!current || (current.from !== from && !current.isEnded)) {
@@ -77,16 +108,61 @@ export async function endPromotion(
       code: "INVALID_ARGUMENT",
     });
   }
-  if (isForced(current)) await requireMovedBacklog(source, current);
-  await sendOperatorEvent(target, { event: "promotion", promotion });
-  await waitForRecovery(async (): Promise<Reading> => {
-    const waitingFor = await findUnconfirmed(network, promotion);
-    return { progress: sumCounts(from, to, []), ...(waitingFor && { waitingFor }) };
-  }, request);
+  if (isForced(current)) await requireMovedBacklog(source, current, request);
+  const homeMove = await planHomeMove(pair, promotion);
+  if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
+  await waitForRecovery(
+    async (): Promise<Reading> => {
+      const { waitingFor, ...moving } = await readDecision(network, promotion, homeMove);
+      const progress = { ...sumCounts(from, to, []), ...moving };
+      return { progress, ...(waitingFor && { waitingFor }) };
+    },
+    withMoveTimeout(request, homeMove),
+  );
 }
 
-/** Until the old primary has moved its backlog, that includes messages which were promoted. */
-async function requireMovedBacklog(primary: AdminBroker, forced: Promotion): Promise<void> {
+/** Reads how far the brokers are with a decision, and with the move of homes that precedes it. */
+async function readDecision(
+  network: AdminNetwork,
+  promotion: Promotion,
+  planned: HomeMoveProgress | undefined,
+): Promise<{ readonly waitingFor: string | undefined; readonly homeMove?: HomeMoveProgress }> {
+  const unconfirmed = await findUnconfirmed(network, promotion);
+  if (!planned) return { waitingFor: unconfirmed };
+  const homeMove = unconfirmed ? await readHomeMove(network, promotion, planned) : planned;
+  return { waitingFor: homeMove.waitingFor ?? unconfirmed, homeMove };
+}
+
+/** By default, the command waits until the old home has finished or cancelled its move. */
+function withMoveTimeout(options: WaitOptions, move: HomeMoveProgress | undefined): WaitOptions {
+  if (!move) return options;
+  return { ...options, timeoutMs: options.timeoutMs ?? maxHomeMoveMs + defaultTimeoutMs };
+}
+
+/** How long after a broker has stopped routing to a queue a count of zero proves it empty. */
+function getSettleMs({ record }: AdminBroker): number {
+  return record.countSettleMs ?? defaultSettleMs;
+}
+
+/**
+ * Until the old primary has moved its backlog, that includes messages which were promoted. Soon
+ * after its demotion, the counts may not show them, so a zero is read again once they must.
+ */
+async function requireMovedBacklog(
+  primary: AdminBroker,
+  forced: Promotion,
+  { dryRun, signal }: Pick<PromoteRequest, "dryRun" | "signal">,
+): Promise<void> {
+  const own = findPromotionBetween(primary.record, forced.from, forced.to);
+  const routedAt = Math.max(forced.acknowledgedAt ?? 0, own?.progress?.since ?? 0);
+  const waitMs = routedAt + getSettleMs(primary) - Date.now();
+  await requireZeroCounts(primary, forced);
+  if (waitMs <= 0 || dryRun) return;
+  await sleep(waitMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
+  await requireZeroCounts(primary, forced);
+}
+
+async function requireZeroCounts(primary: AdminBroker, forced: Promotion): Promise<void> {
   const backlogs = await measureBacklogs(primary, forced);
   const left = describeProgress(forced, backlogs, backlogs).total;
   if (left > 0 || forced.acknowledgedAt === undefined)

@@ -17,7 +17,7 @@ export function findStandbyProblems(
 ): readonly Problem[] {
   return [
     ...standbys.flatMap((each) => checkStandby(each, reports, unreachable)),
-    ...listPromotions(standbys).map(describePromotion),
+    ...listPromotions(standbys).map((each) => describePromotion(each, reports)),
     ...reports.flatMap(checkDemotion),
     ...reports.flatMap(({ config, jobs }) => jobs.flatMap((job) => checkJob(config, job, now))),
   ];
@@ -72,9 +72,18 @@ function listPromotions(standbys: readonly StandbyStatus[]): readonly PromotionS
   return [...new Map(promotions.map((each) => [`${each.from} ${each.to}`, each])).values()];
 }
 
-function describePromotion({ from, to, acknowledged }: PromotionStatus): Problem {
+function describePromotion(
+  { from, to, acknowledged }: PromotionStatus,
+  reports: readonly StandbyReport[],
+): Problem {
+  const hasHomes = reports.some(({ config }) =>
+    config.homes?.some(({ home, standby }) =>
+      [from, to].every((id) => id === home || id === standby),
+    ),
+  );
+  const exception = hasHomes ? " SpanMQ clients of a queue with a home follow it instead." : "";
   const effect = acknowledged
-    ? `Consumers at ${from} get none of their messages until you end or reverse the promotion.`
+    ? `Consumers at ${from} get none of their messages until you end or reverse the promotion.${exception}`
     : `Broker ${from} has not confirmed that yet. If it still runs, it can deliver duplicates.`;
   return {
     kind: "standby",

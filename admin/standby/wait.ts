@@ -9,8 +9,11 @@ export interface Reading {
   readonly progress: RecoveryResult;
   /** What the operation is waiting for. Absent once it is complete. */
   readonly waitingFor?: string;
+  /** The wait has a fixed length, so it does not count towards the timeout. */
+  readonly isSettling?: true;
 }
 
+export const defaultTimeoutMs = 180_000;
 const pollIntervalMs = 500;
 
 /** Call this before the operation starts, because a later error would not stop it. */
@@ -22,21 +25,22 @@ export function checkWaitOptions({ timeoutMs, signal }: WaitOptions): void {
 /** Polls an operation that the brokers run. The timeout restarts whenever it makes progress. */
 export async function waitForRecovery(
   read: () => Promise<Reading>,
-  { timeoutMs = 180_000, signal, onProgress }: WaitOptions,
+  { timeoutMs = defaultTimeoutMs, signal, onProgress }: WaitOptions,
 ): Promise<RecoveryResult> {
   let previous: RecoveryResult | undefined;
   let deadline = Date.now() + timeoutMs;
   for (;;) {
-    const { progress, waitingFor } = await read();
+    const { progress, waitingFor, isSettling } = await read();
     if (waitingFor === undefined) return progress;
     if (!isDeepStrictEqual(progress, previous)) onProgress?.(progress);
-    if (previous && (progress.sent > previous.sent || progress.total > previous.total))
-      deadline = Date.now() + timeoutMs;
+    const hasProgressed =
+      previous && (progress.sent > previous.sent || progress.total > previous.total);
+    if (hasProgressed || isSettling) deadline = Date.now() + timeoutMs;
     previous = progress;
     const advice = 'The operation continues. Follow it with "spanmq status", or run it again.';
     if (signal?.aborted)
       throw new SpanMqError(`stopped waiting for ${waitingFor}. ${advice}`, { code: "ABORTED" });
-    if (Date.now() >= deadline) {
+    if (!isSettling && Date.now() >= deadline) {
       const cause = progress.error === undefined ? "" : ` (${progress.error})`;
       throw new SpanMqError(`waited ${timeoutMs / 1_000} s for ${waitingFor}${cause}. ${advice}`, {
         code: "TIMEOUT",

@@ -8,6 +8,7 @@ import type {
   BrokerFault,
   BrokerStatus,
   DeadLetterQueue,
+  HomeStatus,
   LinkStatus,
   Problem,
   UnreachableBroker,
@@ -35,6 +36,7 @@ export function findProblems(
   reports: readonly BrokerReport[],
   unreachable: readonly UnreachableBroker[],
   now: number,
+  homes: readonly HomeStatus[] = [],
 ): readonly Problem[] {
   const problems: Problem[] = [];
   function add(broker: string, kind: Problem["kind"], finding: Finding): void {
@@ -59,7 +61,7 @@ export function findProblems(
     for (const consumer of report.consumers) add(broker, "handler", checkHandler(consumer, report));
     for (const queue of report.deadLetters) add(broker, "dead-letters", checkDeadLetters(queue));
     for (const queue of report.queues)
-      add(broker, "backlog", checkBacklog(queue, report) ?? checkDurable(queue, reports));
+      add(broker, "backlog", checkBacklog(queue, report, homes) ?? checkDurable(queue, reports));
   }
   return problems.sort((a, b) => a.severity.localeCompare(b.severity));
 }
@@ -197,12 +199,16 @@ function checkDeadLetters({ broker, queue, messages, error }: DeadLetterQueue): 
 function checkBacklog(
   { destination, consumer, depth, error }: MeasuredQueue,
   { status: { broker }, consumers }: BrokerReport,
+  homes: readonly HomeStatus[],
 ): Finding {
   if (!depth)
     return toWarning(`${destination} at ${broker} cannot be read: ${error}`, [
       "destinations",
       destination,
     ]);
+  // A consumer would not help there, and homes.ts reports those messages.
+  if (homes.some((each) => each.destination === destination && each.home !== broker))
+    return undefined;
   if (depth.waiting === 0 || consumer || countConsumers(consumers, destination) > 0)
     return undefined;
   return toWarning(

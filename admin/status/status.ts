@@ -25,11 +25,17 @@ import type {
 import { listConsumerQueues, measureQueue } from "./backlogs.ts";
 import { readDirectQueues } from "./direct.ts";
 import { readFaults } from "./faults.ts";
+import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
 
 interface Contents extends Omit<BrokerReport, "links" | "bridges" | "faults"> {
   readonly schedule: ScheduleReport;
   readonly directQueues: readonly DirectQueue[];
+}
+
+interface FullReport extends BrokerReport, Contents {
+  readonly standby: StandbyReport;
+  readonly homes: HomeReport;
 }
 
 export async function readStatus(
@@ -41,24 +47,27 @@ export async function readStatus(
   const { items: reports, unreachable } = await readBrokers(
     network,
     options,
-    async (broker): Promise<(BrokerReport & Contents & { readonly standby: StandbyReport })[]> => {
-      const [contents, links, bridges, faults] = await Promise.all([
+    async (broker): Promise<FullReport[]> => {
+      const [contents, links, bridges, faults, homes] = await Promise.all([
         readContents(broker, maxQueues),
         readLinkEnds(broker),
         readBridges(broker, network),
         readFaults(broker, Date.now()),
+        readHomeReport(broker),
       ]);
       const { queues, status } = contents;
       const standby = await readStandbyReport(broker, { queues, unrouted: status.unrouted });
-      return [{ ...contents, links, bridges, faults, standby }];
+      return [{ ...contents, links, bridges, faults, standby, homes }];
     },
   );
   const checkedAt = Date.now();
   const standbyReports = reports.map(({ standby }) => standby);
   const standbys = mergeStandbyReports(standbyReports);
   const directQueues = reports.flatMap((report) => report.directQueues);
+  const homes = listHomes(reports);
   const problems = [
-    ...findProblems(reports, unreachable, checkedAt),
+    ...findProblems(reports, unreachable, checkedAt, homes),
+    ...findHomeProblems(reports, checkedAt),
     ...reports.flatMap(({ schedule }) => schedule.problems),
     ...findStandbyProblems(standbys, standbyReports, unreachable, checkedAt),
     ...standbyReports.flatMap(({ config }) => warnOfSharedFeed(config)),
@@ -78,6 +87,7 @@ export async function readStatus(
     bridges: reports.flatMap(({ bridges }) => bridges),
     standbys,
     ...(directQueues.length > 0 && { directQueues }),
+    ...(homes.length > 0 && { homes }),
     backlogs: reports.flatMap(listBacklogs).sort((a, b) => sumDepth(b.depth) - sumDepth(a.depth)),
     deadLetters: reports
       .flatMap(({ deadLetters }) => deadLetters)

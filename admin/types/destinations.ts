@@ -92,6 +92,8 @@ export interface ConsumerInfo {
   readonly durable?: string;
   /** Why the broker rejected the consumer. */
   readonly rejected?: string;
+  /** The homed queues that it asks for in vain: it is not at their home, or has a private queue. */
+  readonly getsNothingFrom?: readonly string[];
   /** Set while a client's handler keeps failing on a message. */
   readonly failing?: {
     readonly messageId: string;

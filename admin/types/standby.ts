@@ -3,7 +3,10 @@
 interface WaitOptions<R> {
   /** Counts the messages and changes nothing. */
   readonly dryRun?: boolean | undefined;
-  /** How long to wait without progress. The brokers continue after that. @default 180000 */
+  /**
+   * How long to wait without progress. The brokers continue after that.
+   * @default 180000, or 780000 if homes move
+   */
   readonly timeoutMs?: number | undefined;
   /** Stops waiting. The brokers continue. */
   readonly signal?: AbortSignal | undefined;
@@ -53,6 +56,21 @@ export interface RecoveryResult {
   readonly error?: string;
   /** Why the counts of a finished operation may be too low, or its messages may still be queued. */
   readonly warning?: string;
+  /** Set if a planned promotion, or the end of a promotion, moves the homes of FIFO queues. */
+  readonly homeMove?: HomeMoveProgress;
+}
+
+/** The queues pause while their homes move, until consumers have emptied them at the old home. */
+export interface HomeMoveProgress {
+  readonly queues: readonly string[];
+  /** The old home. */
+  readonly from: string;
+  /** The new home. */
+  readonly to: string;
+  /** Set while the move runs. */
+  readonly stage?: "sending" | "arriving" | "consuming";
+  /** What that stage waits for. */
+  readonly waitingFor?: string;
 }
 
 export interface RecoveryCount {

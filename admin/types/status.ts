@@ -26,6 +26,8 @@ export interface Depth {
   /** Messages that are being handled, or are hidden until their redelivery. */
   readonly inFlight: number;
   readonly delayed: number;
+  /** Only from `getDepth`: the queue has its home at this other broker, which holds its messages. */
+  readonly home?: string;
 }
 
 export interface NetworkStatus {
@@ -43,6 +45,8 @@ export interface NetworkStatus {
   readonly standbys: readonly StandbyStatus[];
   /** The queues with the `direct` policy. Absent if there are none. */
   readonly directQueues?: readonly DirectQueue[];
+  /** The FIFO queues that have a `home`. Absent if there are none. */
+  readonly homes?: readonly HomeStatus[];
   /** Queues that hold messages, largest first. */
   readonly backlogs: readonly Backlog[];
   /** Dead-letter queues that hold messages. */
@@ -54,6 +58,16 @@ export interface DirectQueue {
   readonly destination: string;
   /** The broker to whose queue the clients of `broker` send. Absent while they use the ingress. */
   readonly to?: string;
+}
+
+export interface HomeStatus {
+  readonly destination: string;
+  /** The broker that holds the queue's messages now. */
+  readonly home: string;
+  /** The home in the network file. It differs from `home` during a promotion. */
+  readonly configuredHome: string;
+  /** The exclusive consumer that reads the queue: its application's broker and machine. */
+  readonly owner?: { readonly broker: string; readonly host: string };
 }
 
 export interface Problem {

@@ -26,7 +26,7 @@ import { isLive, isSubscribed } from "../../core/presence/connection.ts";
 import { buildDeclaredPresence } from "../../core/presence/consumers.ts";
 import type { ConnectionRecord, PresenceRecord } from "../../core/presence/presence.ts";
 import type { SubscriptionTarget } from "../../core/routing/plan.ts";
-import { readConnections, readConsumers } from "../destinations/consumers.ts";
+import { listUnserved, readConnections, readConsumers } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { readQueue } from "../shared/queues.ts";
@@ -40,10 +40,11 @@ export async function readFacts(
   const { stateStore, record, config } = broker;
   const now = Date.now();
   const connections = await readConnections(broker);
-  const [snapshot, virtual, names, storedLinks] = await Promise.all([
+  const [snapshot, virtual, destinations, registered, storedLinks] = await Promise.all([
     readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
     readVirtualState(stateStore, config, destination, now),
-    readNames(broker, connections),
+    readDestinations(broker),
+    readConsumers(broker, connections),
     linkRows(stateStore).list(),
   ]);
   const isActive = destination.kind === "topic" ? isSubscribed : isLive;
@@ -83,11 +84,17 @@ export async function readFacts(
   const subscriberError = findError((target) => target.to === "own-queue");
   const presences = [...snapshot.exactPresence, ...snapshot.patternPresence];
   const faults = await readLastingRecords(broker, now);
+  const consumed = new Set(registered.map((consumer) => consumer.destination));
   return {
     config,
     consumers,
     links,
-    names,
+    names: new Map(destinations.map(({ key }) => [key, consumed.has(key)])),
+    homeFacts: {
+      state: record,
+      unserved: listUnserved(registered, snapshot.key),
+      waiting: depth?.waiting ?? 0,
+    },
     view,
     depth,
     handlerErrors,
@@ -132,6 +139,7 @@ export function deriveFacts(config: BrokerConfig, destination: Destination): Bro
       .flatMap((presence) => toConsumerFacts(config, presence, 0)),
     links: new Map(stopped.map(({ link }) => [link, { outage: "stopped" }])),
     names: listDeclaredNames(config),
+    homeFacts: { state: { config }, unserved: [], waiting: 0 },
   };
 }
 
@@ -145,18 +153,6 @@ function toConsumerFacts(
     group,
     sharesQueue: presence.ownQueue === undefined,
   }));
-}
-
-async function readNames(
-  broker: AdminBroker,
-  connections: readonly ConnectionRecord[],
-): Promise<NonNullable<BrokerFacts["names"]>> {
-  const [destinations, consumers] = await Promise.all([
-    readDestinations(broker),
-    readConsumers(broker, connections),
-  ]);
-  const consumed = new Set(consumers.map(({ destination }) => destination));
-  return new Map(destinations.map(({ key }) => [key, consumed.has(key)]));
 }
 
 /** The depth only adds hints, so a queue that cannot be read does not fail the explanation. */

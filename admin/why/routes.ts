@@ -28,6 +28,7 @@ import {
   explainRanking,
 } from "./brokers.ts";
 import { explainDirectSends } from "./direct.ts";
+import { traceHomeRoute } from "./home.ts";
 import {
   explainClientSubscription,
   explainLinkSubscription,
@@ -61,6 +62,8 @@ export function explainRoutes(question: RouteQuestion): FlowRoute[] {
 function traceRoutes(question: RouteQuestion): FlowRoute[] {
   const { from, to, brokers, brokerIds } = question;
   if (!brokers.has(from)) return [toRoute(to ?? from, [], explainBroker(question, from))];
+  const homed = traceHomeRoute(question, question.basis === "live");
+  if (homed) return [toRoute(homed.home, homed.stops, homed.causes)];
   const promoted = brokers.get(from)?.view?.demotion?.to;
   if (promoted) return traceFromDemoted(question, promoted);
   const paths = listPaths(question, pathsPerBrokerAndLength);

@@ -1,4 +1,5 @@
 import { requireOptions, SpanMqError } from "../../client/internal.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { getBrokerConfig, type Network } from "../../core/config/network.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import type { BrokerFacts } from "../../core/explain/facts.ts";
@@ -114,11 +115,17 @@ function summarize(
   { message, from, basis, brokers }: RouteQuestion,
   routes: readonly FlowRoute[],
 ): string {
-  const local = brokers.get(from)?.consumers.length ? "a consumer there" : "a consumer";
+  const origin = brokers.get(from);
+  const isHomed = origin && findHomedQueue(origin.config, message.destination);
+  const local = origin?.consumers.length ? "a consumer there" : "a consumer";
+  const nameTarget = (to: string): string => {
+    if (isHomed) return `a consumer of its home ${to}`;
+    return to === from ? local : to;
+  };
   const listTargets = (verdict: ReturnType<typeof getVerdict>): string =>
     routes
       .filter((route) => getVerdict(route) === verdict)
-      .map(({ to }) => (to === from ? local : to))
+      .map(({ to }) => nameTarget(to))
       .join(", ");
   const verbs =
     basis === "file"
@@ -128,7 +135,7 @@ function summarize(
     .filter(listTargets)
     .map((verdict) => `${verbs[verdict]} ${listTargets(verdict)}`);
   const sample = message.id ? ` like ${message.id}` : "";
-  const waiting = brokers.get(from)?.depth?.waiting;
+  const waiting = origin?.depth?.waiting;
   const backlog = waiting ? ` The queue at ${from} holds ${waiting}.` : "";
   return (
     `Messages${sample} for ${toDestinationKey(message.destination)} at ${from} ` +
@@ -137,11 +144,14 @@ function summarize(
 }
 
 /** The missing messages may not be where the operator asked. */
-function describeOtherBacklogs({ from, brokers }: RouteQuestion): string {
+function describeOtherBacklogs({ from, brokers, message }: RouteQuestion): string {
   let text = "";
-  for (const [id, { depth, consumers }] of brokers)
-    if (id !== from && depth?.waiting && consumers.length === 0)
+  for (const [id, { depth, consumers, config }] of brokers) {
+    // The route of a homed queue already reports them.
+    if (id === from || findHomedQueue(config, message.destination)) continue;
+    if (depth?.waiting && consumers.length === 0)
       text += ` The queue at ${id} holds ${depth.waiting} and has no consumer, so ask from ${id} too.`;
+  }
   return text;
 }
 

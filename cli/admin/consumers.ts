@@ -80,10 +80,12 @@ async function runDurables(
   });
 }
 
-function formatNotes({ failing, rejected, exclusive, durable, selector }: ConsumerInfo): string {
+function formatNotes(consumer: ConsumerInfo): string {
+  const { failing, rejected, getsNothingFrom, exclusive, durable, selector } = consumer;
   const notes = [
     failing && "failing",
     rejected && `rejected: ${rejected}`,
+    getsNothingFrom && `gets nothing from ${getsNothingFrom.join(" or ")} (see "spanmq status")`,
     exclusive && "exclusive",
     durable && `durable ${durable}`,
     selector && `selector ${selector}`,

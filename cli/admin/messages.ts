@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Admin, AdminMessage, QueueRef } from "../../admin/index.ts";
+import type { Admin, AdminMessage, Depth, QueueRef } from "../../admin/index.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { createIntegerParser, parseDestinationArgument } from "../arguments.ts";
 import { openAdmin } from "../connection.ts";
@@ -78,7 +78,7 @@ export function addMessageCommands(program: Command): void {
 async function runBrowse(destination: Destination, flags: MessageFlags): Promise<void> {
   const admin = await openAdmin(flags);
   const queue = toQueueRef(admin, destination, flags);
-  const { waiting, inFlight } = await admin.getDepth(queue);
+  const { waiting, inFlight } = await readDepth(admin, queue);
   const { signal } = abortOnShutdown();
   const items = await admin.browse({
     ...queue,
@@ -126,7 +126,7 @@ async function runTail(destination: Destination, flags: MessageFlags): Promise<v
 async function runPurge(destination: Destination, flags: MessageFlags): Promise<void> {
   const admin = await openAdmin(flags);
   const queue = toQueueRef(admin, destination, flags);
-  const { waiting, inFlight, delayed } = await admin.getDepth(queue);
+  const { waiting, inFlight, delayed } = await readDepth(admin, queue);
   const place = `${queue.subscription ?? queue.destination} at ${queue.broker}`;
   await confirm(
     `This permanently deletes about ${pluralize(waiting + inFlight + delayed, "message")} from ${place}.`,
@@ -138,6 +138,16 @@ async function runPurge(destination: Destination, flags: MessageFlags): Promise<
       ? toJson(result)
       : `Purged about ${pluralize(result.purged, "message")} from ${place}.`,
   );
+}
+
+/** The command still acts at the named broker, because messages can be left in its queue. */
+async function readDepth(admin: Admin, queue: QueueRef): Promise<Depth> {
+  const { home, ...depth } = await admin.getDepth(queue);
+  if (home)
+    printStatus(
+      `warning: ${queue.destination} has its home at ${home}. For its messages, pass --broker ${home}.`,
+    );
+  return depth;
 }
 
 function toQueueRef(admin: Admin, destination: Destination, flags: MessageFlags): QueueRef {

@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import type { Admin, RecoveryResult } from "../../admin/index.ts";
+import type { Admin, HomeMoveProgress, RecoveryResult } from "../../admin/index.ts";
 import { parseTime } from "../arguments.ts";
 import { loadSelectedNetwork, openAdmin } from "../connection.ts";
 import { CliError, exitCodes } from "../errors.ts";
@@ -26,6 +26,8 @@ interface PromoteFlags extends RecoveryFlags {
 const help = `
 Without --planned or --end, the command needs only the region of --to. It is safe to interrupt or
 repeat. Consumers at --from get no messages of the protected queues until you end or reverse it.
+
+With --planned or --end, a FIFO queue whose home moves pauses for about three minutes.
 
 Plain consumers do not tell the standby what they have consumed. For their queues, pass --since
 with the age of the oldest message that may be unconsumed, or --all.
@@ -74,6 +76,7 @@ async function runPromote(flags: PromoteFlags): Promise<void> {
     );
     printCounts(counts, flags);
     printAdvice(counts, flags, since !== undefined || all === true);
+    if (counts.homeMove) printStatus(describeHomeMove(counts.homeMove));
     if (flags.dryRun) return;
     if (counts.destinations.some(({ needsSince }) => needsSince))
       throw new CliError("Pass --since or --all. Nothing was changed.", exitCodes.usage);
@@ -90,6 +93,14 @@ async function runPromote(flags: PromoteFlags): Promise<void> {
   printStatus(`To let ${from} serve its own consumers again: ${end}`);
 }
 
+function describeHomeMove({ queues, from, to }: HomeMoveProgress): string {
+  return (
+    `The home of ${queues.join(", ")} moves from ${from} to ${to}, and SpanMQ clients follow it. ` +
+    "New messages pause for about three minutes. " +
+    `Consumers must empty each queue at ${from} within ten minutes, or nothing changes.`
+  );
+}
+
 function summarize({ sent }: RecoveryResult, { from, to, planned }: PromoteFlags): string {
   const messages = `${pluralize(sent, "message")} from ${from} to ${to}`;
   if (planned) return `Moved about ${messages}.`;
@@ -100,7 +111,20 @@ function summarize({ sent }: RecoveryResult, { from, to, planned }: PromoteFlags
 
 async function runEnd(admin: Admin, flags: PromoteFlags): Promise<void> {
   const { from, to } = flags;
-  await runRecovery(flags, ({ timeoutMs }) => admin.endPromotion({ from, to, timeoutMs }));
+  let hasWarned = false;
+  await runRecovery(flags, ({ timeoutMs, onProgress }) =>
+    admin.endPromotion({
+      from,
+      to,
+      timeoutMs,
+      onProgress: (progress) => {
+        if (!progress.homeMove) return;
+        if (!hasWarned) printStatus(describeHomeMove(progress.homeMove));
+        hasWarned = true;
+        onProgress?.(progress);
+      },
+    }),
+  );
   print(
     flags.json
       ? toJson({ from, to, ended: true })

@@ -23,7 +23,11 @@ const countColumns: Columns<RecoveryCount> = {
 export function addRecoveryOptions(command: Command): void {
   command
     .option("--dry-run", "count the messages and change nothing")
-    .option("--timeout <duration>", "how long to wait for progress (default: 3m)", parseDurationMs)
+    .option(
+      "--timeout <duration>",
+      "how long to wait for progress (default: 3m, or 13m if homes move)",
+      parseDurationMs,
+    )
     .option(...yesOption);
 }
 
@@ -42,8 +46,10 @@ export async function runRecovery<T>(
   }
 }
 
-function printProgress({ broker, sent, total, error }: RecoveryResult): void {
+function printProgress({ broker, sent, total, error, homeMove }: RecoveryResult): void {
   if (error) printStatus(`warning: broker ${broker} is retrying: ${error}`);
+  else if (homeMove?.waitingFor)
+    printStatus(`Moving homes (${homeMove.stage}): waiting for ${homeMove.waitingFor}...`);
   else printStatus(total > 0 ? `Sent ${sent} of ${total}...` : `Waiting for ${broker}...`);
 }
 

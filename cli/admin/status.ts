@@ -75,6 +75,7 @@ function formatTables({
   bridges,
   standbys,
   directQueues = [],
+  homes = [],
   backlogs,
   deadLetters,
 }: NetworkStatus): string[] {
@@ -95,6 +96,12 @@ function formatTables({
       DIRECT: ({ destination }) => destination,
       BROKER: ({ broker }) => broker,
       "CLIENTS SEND TO": ({ to }) => (to ? `the queue at ${to}` : "the ingress queue"),
+    }),
+    formatSection(homes, {
+      "FIFO QUEUE": ({ destination }) => destination,
+      HOME: ({ home, configuredHome }) =>
+        home === configuredHome ? home : `${home} (promoted from ${configuredHome})`,
+      "EXCLUSIVE OWNER": ({ owner }) => owner && `${owner.host} at ${owner.broker}`,
     }),
     formatSection(backlogs, {
       BACKLOG: ({ destination, consumer }) =>

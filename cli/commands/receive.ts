@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type Command, Option } from "commander";
 import type { Connection, Consumer, Handler, ReceivedMessage } from "../../client/index.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { acceptsDemandFor } from "../../core/link/advisory-filter.ts";
 import { createIntegerParser, parseDestinationArgument, parseDurationMs } from "../arguments.ts";
@@ -111,7 +112,9 @@ export async function consumeAndPrint(
 
 /** Demand carries no count, so a consumer of one message attracts a peer's whole backlog. */
 async function warnAboutForwarding(queue: Destination, flags: ReceiveFlags): Promise<void> {
-  const { broker, connectors } = await readDeployedConfig(flags);
+  const config = await readDeployedConfig(flags);
+  if (findHomedQueue(config, queue)) return;
+  const { broker, connectors } = config;
   const peers = connectors
     .filter((connector) => connector.to === broker && acceptsDemandFor(connector, queue))
     .map(({ from }) => from);

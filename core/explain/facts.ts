@@ -5,6 +5,7 @@ import type { BrokerId, LinkId } from "../ids.ts";
 import { formatLinkName } from "../link/name.ts";
 import type { Message } from "../message/message.ts";
 import type { DestinationView } from "../routing/view.ts";
+import type { HomeFacts } from "./home.ts";
 
 /** A message at broker `from`, and what is known about the network around it. */
 export interface FlowQuestion {
@@ -24,6 +25,8 @@ export interface BrokerFacts {
   readonly config: BrokerConfig;
   readonly consumers: readonly ConsumerFacts[];
   readonly links: ReadonlyMap<LinkId, LinkFacts>;
+  /** Only `why` has these, which matter if the destination has a home. */
+  readonly homeFacts?: HomeFacts;
   /** The stored routing table, if the destination exists on a running broker. */
   readonly view?: DestinationView | undefined;
   /** The broker's other destinations, and whether each has a consumer there. */

@@ -8,7 +8,8 @@ import { explainPoller, explainSimilarNames, listDeclaredNames } from "./consume
 import { explainDemand, selectorFix } from "./demand.ts";
 import { explainDemotion } from "./demotion.ts";
 import { assumeConsumer, type FlowQuestion, type LinkFacts } from "./facts.ts";
-import { explainForwarding } from "./forwarding.ts";
+import { explainForwarding, explainOutage } from "./forwarding.ts";
+import { explainUnconsumedHome } from "./home.ts";
 import { listPaths } from "./paths.ts";
 
 /** CloudWatch charges by the byte, and these fields repeat for every message that waits. */
@@ -43,6 +44,9 @@ export function explainUnrouted(
     brokers: new Map([[config.broker, { config, consumers: [], links, view }]]),
     usesLinkIds: true,
   };
+  if (view.home === config.broker) return [explainUnconsumedHome(message.destination, view.home)];
+  // A homed queue has one route, whatever the demand and the message's path are.
+  if (view.home) return explainHomeLink(question, view);
   if (view.demotion) return explainDemotion(question, config.broker);
   const known = [...explainLinks(question, view), ...explainMismatches(question, view)];
   if (known.length > 0) return withoutRepeats(known).slice(0, maxCauses);
@@ -52,6 +56,12 @@ export function explainUnrouted(
   const causes = cached.get(key) ?? guessCauses(question, config);
   guesses.set(view, cached.set(key, causes));
   return causes;
+}
+
+function explainHomeLink(question: FlowQuestion, { candidates }: DestinationView): FlowCause[] {
+  return question.connectors
+    .filter(({ link }) => candidates.some((each) => each.to === "link" && each.link === link))
+    .flatMap((connector) => explainOutage(question, connector) ?? []);
 }
 
 /** Checks the links that lead to consumers. */

@@ -29,6 +29,8 @@ export interface BrokerRecord extends OpenBreakers {
   readonly version: number;
   /** The `brokerFeatures` of the deployed version. A deployment of 0.2 or earlier removes them. */
   readonly features?: readonly string[];
+  /** For operators' commands: the deployment's `getCountSettleMs`. */
+  readonly countSettleMs?: number;
   readonly keys: readonly PublicKey[];
   readonly peerKeys: Readonly<Record<BrokerId, readonly PublicKey[]>>;
   /**

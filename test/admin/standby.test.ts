@@ -57,6 +57,8 @@ interface Scene {
   depths?: Record<string, number>;
   /** The delayed messages in each ingress queue. */
   delayed?: number;
+  /** Until this long after the start, every count is zero. */
+  lagMs?: number;
   promotion?: Promotion;
   /** What the standby function records for a job. */
   outcome?: Partial<JobRecord>;
@@ -66,10 +68,13 @@ interface Scene {
 function setUp(scene: Scene) {
   const { input = oneWay, euInput = input, down, depths = {}, promotion, outcome } = scene;
   const jobs: JobRequest[] = [];
+  const { lagMs = 0 } = scene;
+  const countsFrom = Date.now() + lagMs;
   const decisions: Promotion[] = promotion ? [promotion] : [];
   async function respond({ QueueUrl, MessageBody, Entries = [] }: SqsInput) {
     const body = MessageBody ?? Entries[0]?.MessageBody;
     if (body === undefined) {
+      if (Date.now() < countsFrom) return { Attributes: {} };
       const depth = Object.entries(depths).find(([name]) => QueueUrl.endsWith(name))?.[1] ?? 0;
       const delayed = (QueueUrl.endsWith("ingress") && scene.delayed) || 0;
       return {
@@ -82,7 +87,7 @@ function setUp(scene: Scene) {
     const request = JSON.parse(body);
     if (request.promotion) {
       decisions.unshift({ ...request.promotion, acknowledgedAt: 1 });
-      for (const name of Object.keys(depths)) depths[name] = 0;
+      if (lagMs === 0) for (const name of Object.keys(depths)) depths[name] = 0;
     } else {
       jobs.push(request);
       const job = { request, phase: "done", destinations: [count], startedAt: 1, updatedAt: 1 };
@@ -100,7 +105,10 @@ function setUp(scene: Scene) {
   async function open(name: string): Promise<AdminBroker> {
     if (name === down) throw new Error("no answer");
     const broker = await network.open(name);
-    return { ...broker, record: { ...broker.record, promotions: decisions.slice(0, 1) } };
+    const promotions = decisions.slice(0, 1);
+    // A timer can fire a millisecond early.
+    const countSettleMs = lagMs && lagMs + 10;
+    return { ...broker, record: { ...broker.record, promotions, countSettleMs } };
   }
   return { admin: createAdmin({ ...network, open }), us, eu, jobs, decisions };
 }
@@ -277,6 +285,35 @@ describe("endPromotion", () => {
     await admin.endPromotion(pair);
     expect(decisions[0]).toMatchObject({ ...pair, isEnded: true });
     expect((await admin.status()).standbys[0]?.promotion).toBeUndefined();
+  });
+});
+
+describe("while the counts lag", () => {
+  const pair = { from: "us", to: "eu" };
+  const depths = { "us-q-orders": 1 };
+
+  test("a planned promotion does not succeed on an early zero", async () => {
+    const { admin } = setUp({ depths, lagMs: 300 });
+    await expect(admin.promote({ ...pair, planned: true, timeoutMs: 1 })).rejects.toThrow(
+      "for broker us to move its messages",
+    );
+  });
+
+  test("a planned promotion waits for the counts, however short its timeout is", async () => {
+    const { admin } = setUp({ lagMs: 600 });
+    expect(await admin.promote({ ...pair, planned: true, timeoutMs: 1 })).toMatchObject({
+      total: 0,
+    });
+  });
+
+  test.for([
+    [{ depths }, "(1 left)"],
+    [{ delayed: 1 }, "has scheduled messages"],
+  ] as const)("a forced promotion is not ended or reversed with %j", async ([scene, text]) => {
+    const start = () =>
+      setUp({ ...scene, lagMs: 200, promotion: { ...forced, acknowledgedAt: Date.now() } }).admin;
+    await expect(start().endPromotion(pair)).rejects.toThrow(text);
+    await expect(start().promote({ from: "eu", to: "us", planned: true })).rejects.toThrow(text);
   });
 });
 

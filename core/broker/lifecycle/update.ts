@@ -1,7 +1,7 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { getDirectSendLagMs } from "../../config/direct.ts";
 import { listFeedLanes } from "../../config/feeds.ts";
-import { viewPropagationMs } from "../../config/timing.ts";
+import { awsDepthLagMs, getCountSettleMs, viewPropagationMs } from "../../config/timing.ts";
 import type { Addresses } from "../../destination/addresses.ts";
 import type { PublicKey } from "../../message/hello.ts";
 import type { EventSender } from "../../ports/control.ts";
@@ -133,7 +133,7 @@ function losesTopicFeeds(before: BrokerConfig, after: BrokerConfig): boolean {
  * Crash window: the deployment fails, and deploying again repeats both steps.
  */
 async function storeConfiguration(
-  { stateStore, events }: { readonly stateStore: StateStore; readonly events: EventSender },
+  { stateStore, events, handlerTimeoutMs, depthLag: depthLagMs }: UpdatePorts,
   config: BrokerConfig,
   key: PublicKey,
   now: number,
@@ -150,6 +150,11 @@ async function storeConfiguration(
       config,
       version: now,
       features: brokerFeatures,
+      // Only an emulator has a shorter lag, and that already allows for its quick sends.
+      countSettleMs: getCountSettleMs({
+        handlerTimeoutMs: depthLagMs < awsDepthLagMs ? 0 : handlerTimeoutMs,
+        depthLagMs,
+      }),
       keys: [key, ...olderKeys],
       peerKeys: stored?.peerKeys ?? {},
       ...(stored?.advisorySubscribers && { advisorySubscribers: stored.advisorySubscribers }),

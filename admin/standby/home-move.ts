@@ -1,0 +1,89 @@
+import { SpanMqError } from "../../client/internal.ts";
+import { toQueue } from "../../core/config/homes.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import { describeMoveStage } from "../../core/explain/home.ts";
+import {
+  findMoveBetween,
+  getCurrentHome,
+  type HomeMove,
+  isMoveRunning,
+  listMovedQueues,
+} from "../../core/link/home.ts";
+import { getPeer, type Promotion } from "../../core/link/promotion.ts";
+import { countConsumers, readConnections, readConsumers } from "../destinations/consumers.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import type { AdminNetwork } from "../shared/network.ts";
+import { countMessages } from "../shared/queues.ts";
+import type { HomeMoveProgress } from "../types/standby.ts";
+
+type Pair = readonly [AdminBroker, AdminBroker];
+
+/** Returns the decision of the running move, if that is the one wanted. Refuses any other. */
+export function findRunningDecision(pair: Pair, wanted: Promotion): Promotion | undefined {
+  const [move] = pair.flatMap(({ record }) => {
+    const stored = findMoveBetween(record, wanted.from, wanted.to);
+    return stored && isMoveRunning(record, stored) ? [stored] : [];
+  });
+  if (!move) return undefined;
+  const { from, isEnded } = move.decision;
+  if (from === wanted.from && isEnded === wanted.isEnded) return move.decision;
+  throw refuseDuringMove(move);
+}
+
+/** Describes the homes that a decision moves, if any. Refuses a move that could not finish. */
+export async function planHomeMove(
+  [source, target]: Pair,
+  decision: Promotion,
+): Promise<HomeMoveProgress | undefined> {
+  const queues = listMovedQueues(target.record, decision);
+  const [first] = queues;
+  if (!first) return undefined;
+  const from = getCurrentHome(target.record, first);
+  const oldHome = from === source.config.broker ? source : target;
+  const consumers = await readConsumers(oldHome, await readConnections(oldHome));
+  const destinations = queues.map(toQueue);
+  for (const destination of destinations) {
+    const key = toDestinationKey(destination);
+    if (countConsumers(consumers, key) > 0) continue;
+    const queue = oldHome.addresses.queueOf({ to: "queue", destination });
+    const messages = await countMessages(oldHome, [queue]);
+    if (messages > 0)
+      throw refuse(
+        `${key} holds ${messages} at its home ${from}, and has no consumer. A home moves only ` +
+          "when its queue is empty, so start a consumer first.",
+      );
+  }
+  return { queues: destinations.map(toDestinationKey), from, to: getPeer(decision, from) };
+}
+
+/** Reads the move's stage at the old home. Throws if the decision will never take effect. */
+export async function readHomeMove(
+  network: AdminNetwork,
+  decision: Promotion,
+  planned: HomeMoveProgress,
+): Promise<HomeMoveProgress> {
+  const { record } = await network.open(planned.from);
+  const move = findMoveBetween(record, decision.from, decision.to);
+  if (!move) return planned;
+  const isOurs = move.decision.epoch === decision.epoch;
+  const { waitingFor, fix } = describeMoveStage(move);
+  if (isOurs && move.isCancelled)
+    throw refuse(
+      `broker ${move.from} cancelled the move of ${planned.queues.join(", ")} in stage ` +
+        `"${move.stage}", while it waited for ${waitingFor}. Nothing was changed. ${fix} Then try again.`,
+    );
+  if (!isMoveRunning(record, move)) return planned;
+  if (!isOurs) throw refuseDuringMove(move);
+  return { ...planned, stage: move.stage, waitingFor };
+}
+
+function refuseDuringMove({ from, to }: HomeMove): SpanMqError {
+  return refuse(
+    `another decision is moving homes from ${from} to ${to}. Try again when "spanmq status" ` +
+      "no longer shows it.",
+  );
+}
+
+function refuse(text: string): SpanMqError {
+  return new SpanMqError(text, { code: "RECOVERY_REFUSED" });
+}

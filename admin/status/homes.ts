@@ -1,0 +1,130 @@
+import { ownerRows } from "../../core/broker/state/rows.ts";
+import { findHomeRoute, type HomedQueue, toQueue } from "../../core/config/homes.ts";
+import { type DestinationKey, toDestinationKey } from "../../core/destination/destination.ts";
+import type { FlowCause } from "../../core/explain/cause.ts";
+import { explainHome, findLatestHome, type HomeFacts } from "../../core/explain/home.ts";
+import { groupBy } from "../../core/group-by.ts";
+import type { LinkId } from "../../core/ids.ts";
+import { getCurrentHome } from "../../core/link/home.ts";
+import type { BrokerRecord } from "../../core/model/records.ts";
+import { listUnserved } from "../destinations/consumers.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { countMessages } from "../shared/queues.ts";
+import { formatNames } from "../standby/format.ts";
+import type { HomeStatus, LinkStatus, Problem } from "../types/status.ts";
+import type { BrokerReport } from "./problems.ts";
+
+/** What one broker knows about homed queues. */
+export interface HomeReport {
+  readonly record: BrokerRecord;
+  /** The links over which this broker sends homed queues. */
+  readonly routes: readonly HomeLink[];
+  /** The exclusive consumers of the queues whose home this broker is, by destination. */
+  readonly owners: ReadonlyMap<string, HomeStatus["owner"]>;
+}
+
+interface HomeLink {
+  readonly link: LinkId;
+  readonly queues: readonly string[];
+  /** The link's parked FIFO messages. They can belong to any FIFO destination. */
+  readonly parked: number;
+}
+
+type Report = BrokerReport & { readonly homes: HomeReport };
+
+/** Makes no call in a network without homes. */
+export async function readHomeReport(broker: AdminBroker): Promise<HomeReport> {
+  const { record, config, addresses, stateStore } = broker;
+  const { homes = [] } = config;
+  const held = homes.filter((queue) => getCurrentHome(record, queue) === config.broker);
+  const sent = homes.filter((queue) => !held.includes(queue));
+  const owners = new Map<string, HomeStatus["owner"]>();
+  await Promise.all(
+    held.map(getKey).map(async (key) => {
+      const lease = (await ownerRows(stateStore, key).read("owner"))?.value;
+      if (lease && Date.now() < lease.until)
+        owners.set(key, { broker: lease.broker, host: lease.host });
+    }),
+  );
+  const routes: HomeLink[] = [];
+  for (const [link, queues] of groupBy(sent, (each) => findHomeRoute(each, config.broker)?.link)) {
+    const undelivered = link && addresses.undelivered(link, true);
+    if (!link || !undelivered) continue;
+    const parked = await countMessages(broker, [undelivered]);
+    routes.push({ link, queues: queues.map(getKey), parked });
+  }
+  return { record, routes, owners };
+}
+
+export function listHomes(reports: readonly Report[]): HomeStatus[] {
+  const records = reports.map(({ homes }) => homes.record);
+  return listQueues(reports).map((queue) => {
+    const destination = getKey(queue);
+    const home = findLatestHome(queue, records);
+    const owners = reports.find(({ status }) => status.broker === home)?.homes.owners;
+    const owner = owners?.get(destination);
+    return { destination, home, configuredHome: queue.home, ...(owner && { owner }) };
+  });
+}
+
+export function findHomeProblems(reports: readonly Report[], now: number): Problem[] {
+  const causes = listQueues(reports).flatMap((queue) => {
+    const facts = reports.map(
+      (report) => [report.homes.record.config.broker, toHomeFacts(report, queue)] as const,
+    );
+    return explainHome(queue, new Map(facts), now);
+  });
+  return [...causes.map(toProblem), ...reports.flatMap(checkParked)];
+}
+
+function listQueues(reports: readonly Report[]): HomedQueue[] {
+  const queues = reports.flatMap(({ homes }) => homes.record.config.homes ?? []);
+  return [...new Map(queues.map((queue) => [queue.name, queue])).values()];
+}
+
+function toHomeFacts({ homes, consumers, queues }: Report, queue: HomedQueue): HomeFacts {
+  const key = getKey(queue);
+  const measured = queues.find(({ destination, consumer }) => destination === key && !consumer);
+  return {
+    state: homes.record,
+    unserved: listUnserved(consumers, key),
+    waiting: measured?.depth?.waiting ?? 0,
+  };
+}
+
+const problemKinds: Partial<Record<FlowCause["code"], Problem["kind"]>> = {
+  handover: "standby",
+  "no-consumer": "handler",
+  demoted: "backlog",
+};
+
+function toProblem({ code, broker, blocking, message, fix, command = [] }: FlowCause): Problem {
+  const severity = blocking ? "error" : "warning";
+  const kind = problemKinds[code] ?? "link";
+  return { kind, broker, severity, message: `${message} ${fix}`, command };
+}
+
+/** The link has a problem of its own, which does not say that homed queues have no other route. */
+function checkParked({ homes, links }: Report): Problem[] {
+  return homes.routes.flatMap(({ link, queues, parked }): Problem[] => {
+    const status = links.find((each) => each.link === link);
+    if (parked === 0 || !status || !holdsFifoMessages(status)) return [];
+    const { from, name, state, stoppedBy } = status;
+    const message =
+      `Link ${name} is ${state}, and its FIFO undelivered queue holds ${parked}. It is the only ` +
+      `route from ${from} to the home of ${formatNames(queues)}, whose messages wait until it runs.`;
+    // `status` already decides when an outage of the link becomes an error.
+    const severity = stoppedBy ? "error" : "warning";
+    const command = stoppedBy ? ["link", "start", link] : ["why", queues[0] ?? "", "--from", from];
+    return [{ kind: "link", broker: from, severity, message, command }];
+  });
+}
+
+function holdsFifoMessages({ state, interruptedOnly }: LinkStatus): boolean {
+  if (state === "interrupted") return interruptedOnly !== "standard";
+  return state === "stopped" || state === "waiting for peer";
+}
+
+function getKey(queue: HomedQueue): DestinationKey {
+  return toDestinationKey(toQueue(queue));
+}

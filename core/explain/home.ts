@@ -1,0 +1,215 @@
+import { findHomedQueue, type HomedQueue, toQueue } from "../config/homes.ts";
+import { type Destination, toDestinationKey } from "../destination/destination.ts";
+import type { BrokerId } from "../ids.ts";
+import { findDemotion } from "../link/demotion.ts";
+import {
+  findRunningMove,
+  getCurrentHome,
+  type HomeMove,
+  type HomeState,
+  maxHomeMoveMs,
+} from "../link/home.ts";
+import { compareDecisions } from "../link/merge-promotion.ts";
+import { findPromotionBetween, isForced } from "../link/promotion.ts";
+import { createBlocker, createNote, type FlowCause } from "./cause.ts";
+
+/** One broker's state for a FIFO queue that has a home. */
+export interface HomeFacts {
+  readonly state: HomeState;
+  /** The ids of the consumers that are registered here and get none of the queue's messages. */
+  readonly unserved: readonly string[];
+  /** How many messages wait in this broker's SQS queue. */
+  readonly waiting: number;
+}
+
+/** Control checks a move at least once a minute, and then has to tell the new home. */
+const overdueAfterMs = maxHomeMoveMs + 120_000;
+
+/** Explains what holds up a homed queue, apart from its links. `status` and `why` both report it. */
+export function explainHome(
+  queue: HomedQueue,
+  brokers: ReadonlyMap<BrokerId, HomeFacts>,
+  now: number,
+): FlowCause[] {
+  const states = [...brokers.values()].map(({ state }) => state);
+  const home = findLatestHome(queue, states);
+  return [
+    ...explainDisagreement(queue, brokers),
+    ...explainMove(queue, brokers, now),
+    ...[...brokers].flatMap(([broker, facts]) => [
+      ...explainReplay(queue, broker, facts, now),
+      ...explainUnserved(queue, home, broker, facts),
+      ...explainMisplaced(queue, home, broker, facts),
+    ]),
+  ];
+}
+
+/** One of the home and its standby may not have heard of the latest promotion yet. */
+export function findLatestHome(queue: HomedQueue, states: readonly HomeState[]): BrokerId {
+  const { home, standby = home } = queue;
+  const [latest] = states
+    .flatMap((state) => {
+      const decision = findPromotionBetween(state, home, standby);
+      return decision ? [{ state, decision }] : [];
+    })
+    .toSorted((a, b) => compareDecisions(b.decision, a.decision));
+  return latest ? getCurrentHome(latest.state, queue) : home;
+}
+
+/** Returns what a move waits for in its stage, and what to do if that lasts. */
+export function describeMoveStage({ stage, from, to }: Pick<HomeMove, "stage" | "from" | "to">): {
+  readonly waitingFor: string;
+  readonly fix: string;
+} {
+  switch (stage) {
+    case "sending":
+      return {
+        waitingFor: `broker ${to} to send its parked messages to ${from}`,
+        fix: `Check that the link from ${to} to ${from} runs.`,
+      };
+    case "arriving":
+      return {
+        waitingFor: `broker ${from} to route the FIFO messages that came from ${to}`,
+        fix: `Check that ${from} can deliver to its FIFO destinations, and let their senders pause.`,
+      };
+    case "consuming":
+      return {
+        waitingFor: `consumers to empty the moved queues at ${from}`,
+        fix: "Check that each queue has a consumer whose handler succeeds.",
+      };
+  }
+}
+
+export function explainUnconsumedHome(destination: Destination, home: BrokerId): FlowCause {
+  return createBlocker(
+    "no-consumer",
+    home,
+    `${toDestinationKey(destination)} has no known consumer, so its messages wait at its home ${home}.`,
+    `Start a SpanMQ consumer at any broker, or declare a plain one in "consumers" of ${home}.`,
+    ["consumers"],
+  );
+}
+
+function explainDisagreement(
+  queue: HomedQueue,
+  brokers: ReadonlyMap<BrokerId, HomeFacts>,
+): FlowCause[] {
+  const homes = [...brokers].map(([broker, { state }]) => ({
+    broker,
+    home: findHomedQueue(state.config, toQueue(queue))?.home,
+  }));
+  const differing = homes.find(({ home }) => home !== queue.home);
+  if (!differing) return [];
+  const claims = homes.map(({ broker, home = "none" }) => `${broker} names ${home}`);
+  return [
+    createBlocker(
+      "route-pending",
+      differing.broker,
+      `The brokers disagree on the home of ${getKey(queue)}: ${claims.join(", ")}.`,
+      "Deploy all brokers from the same file.",
+      ["doctor"],
+    ),
+  ];
+}
+
+function explainMove(
+  queue: HomedQueue,
+  brokers: ReadonlyMap<BrokerId, HomeFacts>,
+  now: number,
+): FlowCause[] {
+  const moves = [...brokers.values()].flatMap(({ state }) => findRunningMove(state, queue) ?? []);
+  const [first] = moves;
+  if (!first) return [];
+  const { from, to } = first;
+  // Only the old home knows the stage, and whether the move has ended.
+  const oldHome = brokers.get(from);
+  const atOldHome = oldHome && findRunningMove(oldHome.state, queue);
+  const { waitingFor, fix } = atOldHome
+    ? describeMoveStage(atOldHome)
+    : {
+        waitingFor: `broker ${to} to hear from ${from}`,
+        fix: `Check the control function at ${from}. If its region has failed, force a promotion.`,
+      };
+  const isOverdue = moves.some(({ startedAt }) => now - startedAt > overdueAfterMs);
+  return [
+    (isOverdue ? createBlocker : createNote)(
+      "handover",
+      atOldHome ? from : to,
+      `${getKey(queue)} is paused while its home moves from ${from} to ${to}. The move ` +
+        `${isOverdue ? "has outlasted its ten minutes, and " : ""}waits for ${waitingFor}.`,
+      isOverdue ? fix : `A move takes about three minutes. If it takes longer: ${fix}`,
+      ["status", "--broker", from],
+    ),
+  ];
+}
+
+/** The standby holds new messages during its replay. The old home holds them until it hears the end. */
+function explainReplay(
+  queue: HomedQueue,
+  broker: BrokerId,
+  { state }: HomeFacts,
+  now: number,
+): FlowCause[] {
+  const promotion = findDemotion(state, queue.home, toQueue(queue));
+  if (!promotion || !isForced(promotion)) return [];
+  const { from, to, epoch, progress, isReplayed } = promotion;
+  if (broker === to ? progress?.stage === "done" : isReplayed) return [];
+  return [
+    (now - (progress?.since ?? epoch) > overdueAfterMs ? createBlocker : createNote)(
+      "handover",
+      broker,
+      `New messages of ${getKey(queue)} wait at ${broker} until ${to} has replayed the earlier ` +
+        `ones from ${from}.`,
+      `If the replay makes no progress, read the log of the standby function at ${to}, and ` +
+        "promote again.",
+      ["promote", "--from", from, "--to", to],
+    ),
+  ];
+}
+
+function explainUnserved(
+  queue: HomedQueue,
+  home: BrokerId,
+  broker: BrokerId,
+  { unserved }: HomeFacts,
+): FlowCause[] {
+  const [first, ...others] = unserved;
+  if (first === undefined) return [];
+  const reason =
+    broker === home
+      ? "a consumer with a private queue gets none of its messages"
+      : `only its home ${home} delivers its messages`;
+  const more = others.length > 0 ? ` and ${others.length} more` : "";
+  return [
+    createNote(
+      "no-consumer",
+      broker,
+      `${getKey(queue)} has a home, and ${reason}. That affects consumer ${first}${more} at ${broker}.`,
+      "Restart it with a current SpanMQ client and the queue's exact name, without a selector.",
+      ["consumers", getKey(queue), "--broker", broker],
+    ),
+  ];
+}
+
+function explainMisplaced(
+  queue: HomedQueue,
+  home: BrokerId,
+  broker: BrokerId,
+  { waiting }: HomeFacts,
+): FlowCause[] {
+  if (broker === home || waiting === 0) return [];
+  return [
+    createNote(
+      "demoted",
+      broker,
+      `The queue of ${getKey(queue)} at ${broker} holds ${waiting}, but its home is ${home}.`,
+      `Broker ${broker} forwards them while its link runs, possibly behind later messages. ` +
+        "Stop any program that sends straight to that SQS queue.",
+      ["browse", getKey(queue), "--broker", broker],
+    ),
+  ];
+}
+
+function getKey(queue: HomedQueue): string {
+  return toDestinationKey(toQueue(queue));
+}
