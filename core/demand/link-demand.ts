@@ -1,6 +1,7 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
 import { getConnectorFilter, isPermitted } from "../config/connector-filter.ts";
 import type { Destination } from "../destination/destination.ts";
+import { isFifo } from "../destination/fifo.ts";
 import { groupBy } from "../group-by.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import { foldDemand } from "./conduit.ts";
@@ -58,12 +59,18 @@ function collectDemand(self: BrokerId, destination: Destination, source: LinkSou
     .map(({ group }) => applyDurability(group))
     .filter(({ durable }) => durable || !outage);
   if (isStatic) accepted.push(applyDurability(createStaticGroup(connector)));
-  return keepShortestPaths(accepted).map((group) => toLinkDemand(group, source));
+  return keepShortestPaths(accepted).map((group) => toLinkDemand(group, destination, source));
 }
 
-function toLinkDemand(group: DemandGroup, { connector, outage }: LinkSource): LinkDemand {
+function toLinkDemand(
+  group: DemandGroup,
+  destination: Destination,
+  { connector, outage }: LinkSource,
+): LinkDemand {
   const priority = getSubscriptionPriority(connector, group.priority, group.path.length);
-  if (!outage || !group.durable) return { connector, group: { ...group, priority } };
+  // A FIFO topic keeps its route, because messages on another would overtake the parked ones.
+  if (!outage || !group.durable || isFifo(destination))
+    return { connector, group: { ...group, priority } };
 
   // Durable demand survives the outage. `waits` tells every broker to prefer another route.
   const waiting: DemandGroup = { ...group, priority, durable: { ...group.durable, waits: true } };

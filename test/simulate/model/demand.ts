@@ -130,6 +130,8 @@ function serve(
     }));
     if (modelLink.isOpen) return all;
     const kept = all.filter(({ route }) => modelLink.ranSince !== undefined && route.durable);
+    // A FIFO topic's durable subscribers wait for their route.
+    if (key.endsWith(".fifo")) return kept;
     return kept.map(({ route }) => ({ modelLink, route: { ...route, waits: true as const } }));
   });
   const kind = getKind(key);

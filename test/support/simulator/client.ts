@@ -47,6 +47,8 @@ export type ConsumerBehaviour =
   | {
       readonly acks: true;
       readonly delayMs?: number;
+      /** Asked before each receive. */
+      readonly mayReceive?: () => Promise<boolean>;
       readonly handle?: (
         message: Message,
       ) => Promise<"done" | "again" | { readonly later: number }>;
@@ -160,6 +162,7 @@ export function createSimulatedClient(
   const receiveOne = async ({ consumer, arn, destination, parts }: ReadQueue): Promise<boolean> => {
     const behaviour = behaviours.get(consumer) ?? autoAcknowledge;
     if ((busyUntil.get(consumer) ?? 0) > cloud.now()) return false;
+    if (behaviour.acks && behaviour.mayReceive && !(await behaviour.mayReceive())) return false;
     if (await standby.isPaused(arn, parts)) return false;
     if (
       !behaviour.acks &&

@@ -247,6 +247,9 @@ export async function simulate(
       void unreachable.add(other === undefined ? id : toPairKey(id, other)),
     heal: (id: string, other?: string): void =>
       void unreachable.delete(other === undefined ? id : toPairKey(id, other)),
+    /** Whether calls from one broker's region get to another's. */
+    reaches: (from: string, to: string): boolean =>
+      from === to || conditions.reaches(brokerId(from), brokerId(to)),
     /** Stops a broker's functions until `resume` is called. Its queues still accept messages. */
     stall: (id: string): void => void stalled.add(id),
     resume: (id: string): void => void stalled.delete(id),
