@@ -3,7 +3,7 @@ import { findBodies, getCell, getMode, isFifo, isTopic, takeoverCells } from "..
 import type { Ledger } from "../ledger.ts";
 import type { Window } from "../windows.ts";
 import { getBrokerPath, getDuplicateRecipient } from "./message-keys.ts";
-import { trackRoutes } from "./routes.ts";
+import { trackRoutes, trackSetAside } from "./routes.ts";
 import type { Sender } from "./types.ts";
 
 /** The deduplication interval of SQS and SNS. */
@@ -31,6 +31,7 @@ export function trackFifoWindows(ledger: Pick<Ledger, "opened">, now: () => numb
   const taken = new Map<string, StoredSend>();
   const firstPaths = new Map<string, string>();
   const takesNewRoute = trackRoutes();
+  const passesSetAside = trackSetAside();
   const deferWindow = (window: Window, body: string): void =>
     void deferred.set(body, [...(deferred.get(body) ?? []), window]);
 
@@ -91,13 +92,10 @@ export function trackFifoWindows(ledger: Pick<Ledger, "opened">, now: () => numb
       // A topic message can arrive late over a second path.
       const tookSecondPath = before !== undefined && before.path !== getBrokerPath(request.wire);
       for (const body of findBodies(request.wire.body)) {
-        // A message leaves a set-aside queue with a new deduplication id.
-        const comesThrough =
-          before !== undefined ||
-          request.target.to === "set-aside" ||
-          (isElsewhere && isUnaudited(body));
+        const isSplit = passesSetAside(request, by, body);
+        const comesThrough = before !== undefined || isSplit || (isElsewhere && isUnaudited(body));
         const window =
-          tookSecondPath && isUnaudited(body)
+          (tookSecondPath || isSplit) && isUnaudited(body)
             ? "not-audited"
             : comesThrough
               ? deferred.get(body)?.pop()

@@ -25,3 +25,20 @@ export function trackRoutes() {
     return before.size > 0 && !before.has(route);
   };
 }
+
+/**
+ * Returns a function that records a broker's local sends of arriving messages. The function returns
+ * true for a repeat, if either it or an earlier send was set aside. A message leaves a set-aside
+ * queue with a new deduplication id, so its target cannot recognise that repeat.
+ */
+export function trackSetAside() {
+  const wasSetAside = new Map<string, boolean>();
+  return ({ target }: SendRequest, { at, place }: Sender, body: string): boolean => {
+    if (place || "link" in target) return false;
+    const key = `${at} ${body}`;
+    const isRepeat = wasSetAside.has(key);
+    const involvesSetAside = wasSetAside.get(key) || target.to === "set-aside";
+    wasSetAside.set(key, involvesSetAside);
+    return isRepeat && involvesSetAside;
+  };
+}
