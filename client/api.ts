@@ -33,7 +33,13 @@ export interface Connection extends AsyncDisposable {
   createTemporaryQueue(): Promise<TemporaryDestination>;
   /** Creates a topic that only this connection can subscribe to, and that ends with it. */
   createTemporaryTopic(): Promise<TemporaryDestination>;
-  /** Consumes a queue, a pattern (`queue://orders.>`) or several queues (`queue://a,b`). */
+  /**
+   * Consumes a queue, a pattern (`queue://orders.>`) or several queues (`queue://a,b`).
+   *
+   * A FIFO queue with a `home` is read at that broker, also after a promotion moves it. It must be
+   * named alone, without a selector, from a broker in the home's account. If the home cannot be
+   * reached, the consumer reports that to `onProblem` and keeps trying.
+   */
   consume<Schema extends StandardSchema | undefined = undefined>(
     queue: string,
     handler: Handler<MessageFor<Schema>>,
@@ -42,6 +48,7 @@ export interface Connection extends AsyncDisposable {
   /**
    * Returns a sample of the messages waiting in this broker's queue, without consuming them.
    * SQS has no peek, so browsing hides each message briefly and counts as a delivery.
+   * A queue with a `home` is sampled there.
    */
   browse(queue: string, options?: BrowseOptions): Promise<readonly SpanMqMessage[]>;
   /** Subscribes to a topic, a pattern or several topics for the life of this connection. */
@@ -62,7 +69,10 @@ export interface Connection extends AsyncDisposable {
   ): Promise<Consumer>;
   /** Deletes a durable subscription and its messages. Close its subscriber first. */
   unsubscribe(subscriptionName: string): Promise<void>;
-  /** Waits until this broker and its direct peers route messages to every consumer. */
+  /**
+   * Waits until this broker and its direct peers route messages to every consumer. The consumer of
+   * a queue with a `home` is ready once it polls there, or stands by for an exclusive consumer.
+   */
   ready(options?: ReadyOptions): Promise<void>;
   /**
    * Closes every consumer and waits for pending sends. Running handlers can still send.

@@ -36,9 +36,16 @@ interface ConsumerOptions<Schema> {
    * output as `data`. An invalid message is dead-lettered, and the handler does not run.
    */
   readonly schema?: Schema;
-  /** Consumers with a higher priority are served first, across all brokers. @default 0 */
+  /**
+   * Consumers with a higher priority are served first, across all brokers. On a queue with a
+   * `home`, only an exclusive consumer can have one.
+   * @default 0
+   */
   readonly priority?: number;
-  /** A JMS selector, such as `amount > 1000`. Gives a queue consumer an SQS queue of its own. */
+  /**
+   * A JMS selector, such as `amount > 1000`. Gives a queue consumer an SQS queue of its own, so a
+   * queue with a `home` refuses it.
+   */
   readonly selector?: string;
   /** The maximum number of handlers that run at once. @default 10 for each SQS queue polled */
   readonly concurrency?: number;
@@ -58,11 +65,13 @@ export interface ConsumeOptions<Schema = OptionalSchema> extends ConsumerOptions
   /**
    * The maximum number of unacknowledged messages. Setting it gives the consumer an SQS queue of
    * its own. The broker then assigns it a share of the messages, so it does not compete for them.
+   * On a queue with a `home`, it only limits the messages that the consumer holds.
    */
   readonly prefetchSize?: number;
   /**
    * Asks for all of the queue's messages. Of several exclusive consumers, one is active and the
-   * others wait to take over. `concurrency` then defaults to 1.
+   * others wait to take over. `concurrency` then defaults to 1. On a queue with a `home`, a
+   * successor takes over from a crashed consumer after the visibility timeout.
    * @default false, unless the queue's name ends in `?consumer.exclusive=true`
    */
   readonly exclusive?: boolean;
