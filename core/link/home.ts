@@ -51,6 +51,12 @@ export function getCurrentHome(state: HomeState, queue: HomedQueue): BrokerId {
   return findDemotion(state, queue.home, toQueue(queue))?.to ?? queue.home;
 }
 
+/** Whether a stored promotion covers a queue that has a home. */
+export function takesOverHome(state: HomeState, { from, to }: Promotion): boolean {
+  const queues = state.config.homes ?? [];
+  return queues.some((queue) => findDemotion(state, from, toQueue(queue))?.to === to);
+}
+
 /** Lists the queues whose home a decision would change. They all move in the same direction. */
 export function listMovedQueues(state: HomeState, decision: Promotion): HomedQueue[] {
   const replaced = findPromotionBetween(state, decision.from, decision.to);

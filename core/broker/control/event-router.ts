@@ -20,7 +20,7 @@ import { checkBacklog } from "./maintenance/backlog-check.ts";
 import { applyDeployment } from "./maintenance/deploy.ts";
 import { checkPromotion } from "./promotion/check.ts";
 import { applyPromotion, remindPeer } from "./promotion/decisions.ts";
-import { applyHomeMoveNews, checkHomeMove } from "./promotion/home-move.ts";
+import { applyHomeMoveReport, checkHomeMove } from "./promotion/home-move.ts";
 import { requestDeletion } from "./reconcile/inactive.ts";
 import { checkSetAside, handleSetAsideDrained } from "./set-aside/check.ts";
 import { openSetAside } from "./set-aside/entries.ts";
@@ -81,7 +81,7 @@ export async function applyEvent(
       await checkPromotion(ports, broker, event.peer, now);
       return noEffects;
     case "home-move":
-      await applyHomeMoveNews(ports, event);
+      await applyHomeMoveReport(ports, event);
       return noEffects;
     case "check-home-move":
       await checkHomeMove(ports, event.peer, now);

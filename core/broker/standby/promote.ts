@@ -3,6 +3,7 @@ import type { DestinationKey } from "../../destination/destination.ts";
 import { isFifoName } from "../../destination/fifo.ts";
 import { groupBy } from "../../group-by.ts";
 import type { BrokerId } from "../../ids.ts";
+import { takesOverHome } from "../../link/home.ts";
 import {
   findPromotionBetween,
   getNextEpoch,
@@ -182,6 +183,11 @@ async function waitForDispatch(
     );
   const isRunning = promotion.acknowledgedAt !== undefined;
   const left = await waitForQueues(job, queues, isRunning ? undefined : replayingMs);
+  // New messages of a queue with a home must not pass a replayed one, however long that takes.
+  if (left && takesOverHome(broker, promotion)) {
+    for (const queue of queues.filter(isFifoName))
+      if ((await job.context.queues.count(queue)) > 0) return false;
+  }
   // The warning of a job with failed messages says why they failed.
   if (left && !isRunning && !job.record.destinations.some(({ failed }) => failed)) {
     const warning = `${left} records still wait for dispatch in ${queues.join(" or ")}`;

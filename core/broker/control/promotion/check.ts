@@ -1,9 +1,9 @@
-import { toQueue } from "../../../config/homes.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { findDemotion } from "../../../link/demotion.ts";
+import { takesOverHome } from "../../../link/home.ts";
 import {
   findPromotionBetween,
   getStageDeadline,
@@ -72,10 +72,6 @@ export async function checkPromotion(
   const advanced = await setStage(ports.stateStore, promotion, nextStage, now);
   const announcements = mustFinish ? [createAnnouncement(self, advanced)] : [];
   await ports.events.send([createPromotionCheck(self, promotion), ...announcements]);
-}
-
-function takesOverHome(broker: BrokerRecord, { from }: Promotion): boolean {
-  return (broker.config.homes ?? []).some((queue) => findDemotion(broker, from, toQueue(queue)));
 }
 
 /** A consumer may return a message to its private queue long after the first drain. */

@@ -9,9 +9,15 @@ import {
   isMoveRunning,
   listMovedQueues,
   maxHomeMoveMs,
+  takesOverHome,
 } from "../../../link/home.ts";
 import { compareDecisions, mergePromotion } from "../../../link/merge-promotion.ts";
-import { findPromotionBetween, getPeer, type Promotion } from "../../../link/promotion.ts";
+import {
+  findPromotionBetween,
+  getPeer,
+  isForced,
+  type Promotion,
+} from "../../../link/promotion.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { OutgoingEvent } from "../../../ports/control.ts";
@@ -35,11 +41,11 @@ import { createHomeMoveChecks } from "./events.ts";
  * otherwise resume the old route after the home has moved.
  */
 
-type MoveNews = Extract<ControlEvent, { event: "home-move" }>;
+type MoveReport = Extract<ControlEvent, { event: "home-move" }>;
 
 /**
  * Starts a move if an operator's planned decision needs one. Returns false if the decision can take
- * effect at once. A decision that arrives during a move is dropped.
+ * effect at once. A decision that arrives during a move or a replay is dropped.
  *
  * Crash window: the tick sends the checks of a stored move.
  */
@@ -54,7 +60,8 @@ export async function deferUntilHomesMove(
     if (!broker || (current && compareDecisions(decision, current) <= 0)) return undefined;
     const previous = findMoveBetween(broker, decision.from, decision.to);
     const [queue] = listMovedQueues(broker, decision);
-    const isBusy = previous !== undefined && isMoveRunning(broker, previous);
+    const isMoving = previous !== undefined && isMoveRunning(broker, previous);
+    const isBusy = isMoving || (current !== undefined && isRecoveringHome(broker, current));
     isDeferred = isBusy || queue !== undefined;
     const isRepeat = previous && compareDecisions(decision, previous.decision) <= 0;
     if (!queue || isBusy || isRepeat) return undefined;
@@ -67,26 +74,32 @@ export async function deferUntilHomesMove(
   return isDeferred;
 }
 
+/** A planned decision would end the wait of the new messages that must follow the replay. */
+function isRecoveringHome(broker: BrokerRecord, promotion: Promotion): boolean {
+  const isOwnTakeover = isForced(promotion) && promotion.to === broker.config.broker;
+  return isOwnTakeover && promotion.progress?.stage !== "done" && takesOverHome(broker, promotion);
+}
+
 /** Applies the peer's report of a move. Reports may be lost, repeated or reordered. */
-export async function applyHomeMoveNews(ports: ControlPorts, news: MoveNews): Promise<void> {
+export async function applyHomeMoveReport(ports: ControlPorts, report: MoveReport): Promise<void> {
   const { self } = ports.identity;
   let replies: OutgoingEvent[] = [];
   await updateBrokerRecord(ports.stateStore, (broker) => {
     replies = [];
     // One of the brokers has missed a decision. Its announcement settles the move.
-    if (!broker || getPromotionEpoch(broker, news.move) !== news.epoch) return undefined;
-    const stored = findMoveBetween(broker, self, news.sender);
-    const order = stored ? compareDecisions(news.move.decision, stored.decision) : 1;
+    if (!broker || getPromotionEpoch(broker, report.move) !== report.epoch) return undefined;
+    const stored = findMoveBetween(broker, self, report.sender);
+    const order = stored ? compareDecisions(report.move.decision, stored.decision) : 1;
     if (!stored || order > 0) {
-      replies = createHomeMoveChecks(self, news.sender);
-      return withMove(broker, startMove(broker, news.move, ports.clock()));
+      replies = createHomeMoveChecks(self, report.sender);
+      return withMove(broker, startMove(broker, report.move, ports.clock()));
     }
     const isRunning = isMoveRunning(broker, stored);
     if (order < 0 || !isRunning) {
-      if (!news.move.isCancelled) replies = [createReport(broker, stored)];
+      if (!report.move.isCancelled) replies = [createReport(broker, stored)];
       return undefined;
     }
-    const { stage, isCancelled } = news.move;
+    const { stage, isCancelled } = report.move;
     if (isCancelled) return withMove(broker, { ...stored, stage, isCancelled });
     if (self !== stored.from || stored.stage !== "sending" || stage === "sending") return undefined;
     return withMove(broker, { ...stored, stage: "arriving", since: ports.clock() });
@@ -132,8 +145,11 @@ async function hasSentAll(
   const queues = listMovedQueues(broker, move.decision);
   if (!isPauseInEffect(ports, move, now) || !(await areEmpty(ports, queues))) return false;
   for (const { link } of queues.flatMap((queue) => findHomeRoute(queue, move.to) ?? [])) {
-    const parked = await readBacklogState(ports, getFifoUndeliveredQueue(link));
-    if (parked.hasBacklog || parked.closingSince !== undefined) return false;
+    const parked = getFifoUndeliveredQueue(link);
+    const { hasBacklog, closingSince } = await readBacklogState(ports, parked);
+    if (hasBacklog || closingSince !== undefined) return false;
+    // A restored table may not know of the parked messages.
+    if ((await ports.depths.read(parked)).all > 0) return false;
   }
   return true;
 }
@@ -174,7 +190,7 @@ async function areEmpty({ depths }: ControlPorts, queues: readonly HomedQueue[])
   return true;
 }
 
-function startMove(broker: BrokerRecord, request: MoveNews["move"], now: number): HomeMove {
+function startMove(broker: BrokerRecord, request: MoveReport["move"], now: number): HomeMove {
   return {
     ...request,
     previousEpoch: getPromotionEpoch(broker, request),

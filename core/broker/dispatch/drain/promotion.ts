@@ -4,7 +4,7 @@ import { toDestinationKey } from "../../../destination/destination.ts";
 import { groupBy } from "../../../group-by.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
 import { findDemotion } from "../../../link/demotion.ts";
-import { isForced, isReplaying, type Promotion } from "../../../link/promotion.ts";
+import { isForced, type Promotion } from "../../../link/promotion.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { BacklogRecord } from "../../../ports/queues.ts";
@@ -12,7 +12,7 @@ import { rejectedRetryMs } from "../../backlog/check-events.ts";
 import { checkParkedReceipts } from "../../standby/parked-receipts.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes } from "../plan/planner.ts";
-import { getReplayWaitTime, markIfLate } from "../plan/promotion.ts";
+import { awaitsReplay, markIfLate } from "../plan/promotion.ts";
 import { keepBehindSetAside } from "../plan/set-aside.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
@@ -58,7 +58,7 @@ export async function recoverParked(
     else if (!takeover || !isForced(takeover)) continue;
     else if (
       takeover.progress?.stage === "routing" ||
-      (queue.fifo && precedesRelease(takeover, getReplayWaitTime(broker, message, now)))
+      (queue.fifo && precedesRelease(broker, message, takeover, now))
     )
       waiting.push({ record, status: "stays", retryAt: now + rejectedRetryMs });
     else toRelease.push({ record, message });
@@ -77,8 +77,13 @@ export async function recoverParked(
   return results;
 }
 
-function precedesRelease(promotion: Promotion, now: number): boolean {
-  return promotion.progress?.stage === "clearing" || isReplaying(promotion, now);
+function precedesRelease(
+  broker: BrokerRecord,
+  message: Message,
+  promotion: Promotion,
+  now: number,
+): boolean {
+  return promotion.progress?.stage === "clearing" || awaitsReplay(broker, message, promotion, now);
 }
 
 /** Drops the messages that the primary got and has finished with, and releases the others. */

@@ -40,7 +40,7 @@ export async function readBlockers(
   );
   const standardBlockers = getBreakerBlockers(openBreakers, false);
   const forLinks = getBreakerBlockers(openBreakers, true);
-  const strictBlockers = new Map(forLinks);
+  const fixedRouteBlockers = new Map(forLinks);
   const closingLinks = new Set<LinkId>();
   const queuesWithBacklog = new Set<DestinationKey>();
 
@@ -50,7 +50,7 @@ export async function readBlockers(
       getFifoUndeliveredQueue(link),
     );
     if (hasParked) forLinks.set(link, "behind-parked");
-    if (hasParked || closingSince !== undefined) strictBlockers.set(link, "behind-parked");
+    if (hasParked || closingSince !== undefined) fixedRouteBlockers.set(link, "behind-parked");
     if (closingSince !== undefined && now < closingSince + maxClosingMs) closingLinks.add(link);
   }
 
@@ -66,7 +66,7 @@ export async function readBlockers(
   return (view) => {
     const { destination } = view;
     if (!isFifo(destination)) return { inQueue: false, forLinks: standardBlockers };
-    if (hasFixedRoute(view)) return { inQueue: false, forLinks: strictBlockers, closingLinks };
+    if (hasFixedRoute(view)) return { inQueue: false, forLinks: fixedRouteBlockers, closingLinks };
     return { inQueue: queuesWithBacklog.has(toDestinationKey(destination)), forLinks };
   };
 }

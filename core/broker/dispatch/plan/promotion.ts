@@ -77,9 +77,8 @@ export function planBehindReplay(
   const { message, heldIn, sentAt } = routable;
   const { destination } = message;
   const reason = "behind-replay";
-  const waitTime = getReplayWaitTime(broker, message, now);
   for (const promotion of listTakeovers(broker, destination).filter(isForced)) {
-    if (sentAt !== undefined && mustWaitAtSource(message, promotion, waitTime))
+    if (sentAt !== undefined && mustWaitAtSource(broker, message, promotion, now))
       return { action: "retry", reason, destination };
     const { from, to, progress } = promotion;
     // The primary's messages are earlier than those it still had, so they stay at the front.
@@ -95,15 +94,30 @@ export function planBehindReplay(
 }
 
 /**
- * Returns the time to compare with a forced promotion's deadlines. They never pass for a queue with
- * a home, because its messages would then overtake those that the promotion has not recovered yet.
+ * Whether a message must still wait for a forced promotion's replay. For a queue with a home, that
+ * wait has no deadline, because the message would then overtake those that are not recovered yet.
  */
-export function getReplayWaitTime(broker: BrokerRecord, message: Message, now: number): number {
-  return findHomedQueue(broker.config, message.destination) ? 0 : now;
+export function awaitsReplay(
+  { config }: BrokerRecord,
+  { destination }: Message,
+  promotion: Promotion,
+  now: number,
+): boolean {
+  return findHomedQueue(config, destination)
+    ? promotion.replayingUntil !== undefined
+    : isReplaying(promotion, now);
 }
 
-function mustWaitAtSource({ brokerPath }: Message, promotion: Promotion, now: number): boolean {
-  const stage = now < getStageDeadline(promotion) ? promotion.progress?.stage : "done";
-  if (brokerPath.at(-1) === promotion.from) return stage === "routing" || stage === "clearing";
-  return stage !== "done" || isReplaying(promotion, now);
+function mustWaitAtSource(
+  broker: BrokerRecord,
+  message: Message,
+  promotion: Promotion,
+  now: number,
+): boolean {
+  const hasDeadline = !findHomedQueue(broker.config, message.destination);
+  const isOverdue = hasDeadline && now >= getStageDeadline(promotion);
+  const stage = isOverdue ? "done" : promotion.progress?.stage;
+  if (message.brokerPath.at(-1) === promotion.from)
+    return stage === "routing" || stage === "clearing";
+  return stage !== "done" || awaitsReplay(broker, message, promotion, now);
 }

@@ -144,6 +144,33 @@ describe("a forced promotion", () => {
       expect(ofGroup(group, peek(net, "b"))).toEqual(bodies(group, 30));
   });
 
+  it("holds new messages while dispatch keeps failing on a replayed one", async () => {
+    const net = await startScene({ hasStandby: true });
+    await sendSteadily(net, ["b"], { count: 1 });
+    net.cut("a");
+    const { targets } = net.broker("b").ports;
+    const { sendBatch } = targets;
+    targets.sendBatch = async (requests) =>
+      requests.some(({ wire }) => wire.body === "b-0")
+        ? requests.map(() => ({ status: "unknown", why: "timed out" }))
+        : sendBatch(requests);
+    net.startPromotion("a", "b", { since: "all" });
+    while ((await readPromotions(net, "b")).length === 0) await net.run(second);
+    await sendSteadily(net, ["b"], { from: 1, count: 1, intervalMs: 20 * minute });
+    targets.sendBatch = sendBatch;
+    await net.run(5 * minute);
+    expect(peek(net, "b")).toEqual(bodies("b", 2));
+  });
+
+  it("ignores a planned decision until its replay has ended", async () => {
+    const net = await startScene({ hasStandby: true });
+    await decide(net, "a", "b", { replayingUntil: net.now() + 5 * minute });
+    await net.run(minute);
+    await decide(net, "a", "b", planned);
+    await net.run(minute);
+    expect((await readPromotions(net, "b"))[0]?.isPlanned).toBeUndefined();
+  });
+
   it("ends a planned move whose old home is lost", async () => {
     const net = await startScene({ hasStandby: true });
     await sendSteadily(net, ["b"], { count: 2 });

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { viewRows } from "../../../../core/broker/state/rows.ts";
-import { bodies } from "../../../support/simulator/network.ts";
+import { bodies, type SimulatedNetwork } from "../../../support/simulator/network.ts";
 import {
   configure,
   consumeAt,
@@ -35,7 +35,9 @@ it("moves nothing for consumers at other brokers or with a private queue", async
   expect(view?.value.handover).toBeUndefined();
 });
 
-it.each([
+type Change = (net: SimulatedNetwork) => unknown;
+
+it.each<[string, Change, Change]>([
   ["is cut", (net) => net.cut("a", "b"), (net) => net.heal("a", "b")],
   ["hangs", (net) => net.timeOutSends("b", "a", "hangs"), (net) => net.timeOutSends("b", "a")],
   [
