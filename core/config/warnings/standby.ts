@@ -1,4 +1,5 @@
 import { toDestination, toDestinationKey } from "../../destination/destination.ts";
+import { isFifo } from "../../destination/fifo.ts";
 import { intersectFilters } from "../../destination/overlap.ts";
 import { resolvePolicy, type StoredPolicy } from "../../policy/policy.ts";
 import { canForward, getConnectorFilter, isPermitted } from "../connector-filter.ts";
@@ -53,7 +54,9 @@ function findUnprotectedReceivers(network: Topology, protection: Protection): Co
     ];
     const unprotected = listProtectedSamples(protection, filters).find(({ destination }) => {
       if (destination.kind !== "queue" || !canForward(link, destination)) return false;
-      if (resolvePolicy(destinationPolicies, destination).standby) return false;
+      const { standby: protector, home } = resolvePolicy(destinationPolicies, destination);
+      // A queue's messages never leave its home for a consumer.
+      if (protector || (home && isFifo(destination))) return false;
       if (link.to !== standby.broker || getConnectorFilter(link).isStatic(destination)) return true;
       return consumed.includes(toDestinationKey(destination));
     });

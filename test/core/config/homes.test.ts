@@ -98,3 +98,8 @@ test("makes brokers that were deployed with different homes report a different d
   expect(serializeSharedConfig(getConfig({ ap: {}, links }, "eu"))).toBe(digest);
   expect(serializeSharedConfig(getConfig({ us: atEu, eu: atEu, ap: {}, links }))).not.toBe(digest);
 });
+
+test("does not warn that a protected home could forward its queue to another broker", () => {
+  const { warnings } = parseValidNetwork(aNetwork({ us: aBroker({ standby: "eu" }) }));
+  expect(warnings.map(({ warning }) => warning)).not.toContain("unprotected-receiver");
+});
