@@ -67,7 +67,7 @@ const projects: Readonly<Record<string, Project>> = {
     ],
     release: [
       "hostile/{all-faults,crashes,deliveries,eventual-consistency,fifo}",
-      "mixed-versions{,-0.1}",
+      "mixed-versions-*",
       "scenes/{browsers,distribution,hops,replays,unseen-durables}",
       "standby/variations",
     ],
@@ -83,7 +83,7 @@ const projects: Readonly<Record<string, Project>> = {
   compat: {
     timeoutMs: 300_000,
     slow: ["client-api", "stored-state"],
-    release: ["earlier-formats"],
+    release: ["earlier-formats", "{formats,state}-since-0.3"],
   },
   bench: {
     timeoutMs: 240_000,
@@ -112,7 +112,7 @@ const projects: Readonly<Record<string, Project>> = {
   e2e: {
     timeoutMs: 300_000,
     slow: ["*"],
-    release: ["aws-command", "cfn-lint", "export", "extended-client", "upgrade{,-0.1}"],
+    release: ["aws-command", "cfn-lint", "export", "extended-client", "upgrade-*"],
     extended: ["deployed"],
   },
 };

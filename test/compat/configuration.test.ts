@@ -5,11 +5,15 @@ import { currentCheckout } from "./support/checkout.ts";
 import { readEveryKey } from "./support/configuration.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { laterKeys } from "./support/later-keys.ts";
+import { keysSince03 } from "./support/since-0.3/keys.ts";
 
 describe.each([
   { version: "0.1", fixture: "configuration", input: undefined },
   { version: "0.2", fixture: "configuration", input: undefined },
   { version: "0.2", fixture: "later-configuration", input: laterKeys },
+  { version: "0.3", fixture: "configuration", input: undefined },
+  { version: "0.3", fixture: "later-configuration", input: laterKeys },
+  { version: "0.3", fixture: "0.3-configuration", input: keysSince03 },
 ] as const)("$fixture of $version", ({ version, fixture, input }) => {
   const { warnings, ...released } = readFixture<Network>(releases[version], fixture);
 

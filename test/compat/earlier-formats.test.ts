@@ -1,4 +1,5 @@
 import { describe } from "vitest";
+import { releases } from "../support/release.ts";
 import { formatCommits } from "./support/fixtures.ts";
 import { testLaterStoredState, testStoredState } from "./support/stored-state-suite.ts";
 
@@ -15,4 +16,12 @@ describe("reading the rows and queues that format 3 added", () => {
   // Format 3 had no route claims, so each route of a mesh delivers a copy.
   const bodies = { "mesh on c": ["two routes", "two routes"] };
   testLaterStoredState(formatCommits[3], { bodies, newIdsAt: "mesh on c" });
+});
+
+describe("reading state that 0.3 stored", () => {
+  testStoredState(releases["0.3"]);
+});
+
+describe("reading the formats of 0.2 as 0.3 stored them", () => {
+  testLaterStoredState(releases["0.3"]);
 });

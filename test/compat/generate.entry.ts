@@ -1,7 +1,7 @@
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { extractRelease, releases } from "../support/release.ts";
+import { extractRelease, releases, type Version } from "../support/release.ts";
 import { readCommands } from "./support/commands.ts";
 import { readEveryKey } from "./support/configuration.ts";
 import { formatCommits, writeFixture } from "./support/fixtures.ts";
@@ -12,8 +12,12 @@ import { readMetricNames } from "./support/metric-names.ts";
 import { readPublicTypes } from "./support/public-types.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
 import { synthesiseResources } from "./support/resources.ts";
-import { readStoredTypes } from "./support/stored-types.ts";
-import { runWriteScenario } from "./support/write-scenario.ts";
+import { keysSince03 } from "./support/since-0.3/keys.ts";
+import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
+import { type Scenario, writeScenario } from "./support/since-0.3/scenario.ts";
+import { scenariosSince03 } from "./support/since-0.3/scenarios.ts";
+import { readStoredTypes, readStoredTypesSince03 } from "./support/stored-types.ts";
+import { directDeliveryConfiguration, runWriteScenario } from "./support/write-scenario.ts";
 
 /** Runs the code in `checkout`, and returns fixtures by name. */
 type Generator = (checkout: string) => Promise<Record<string, unknown>>;
@@ -23,9 +27,20 @@ const generatorsByCommit: Record<string, Record<string, Generator>> = {
   [formatCommits[2]]: { state: generateReadableState },
   [formatCommits[3]]: { state: generateReadableState, "later-state": generateReadableLaterState },
   [releases["0.2"]]: {
-    names: generateLaterNames,
+    names: (checkout) => generateLaterNames(checkout, "0.2"),
     state: generateState,
     "later-state": generateLaterState,
+  },
+  [releases["0.3"]]: {
+    names: generateNamesSince03,
+    state: generateStateSince03,
+    "later-state": generateLaterState,
+    ...Object.fromEntries(
+      scenariosSince03.map((scenario) => [
+        scenario.name,
+        (checkout: string) => generateScenario(checkout, scenario),
+      ]),
+    ),
   },
 };
 
@@ -51,20 +66,29 @@ try {
 
 async function generateFirstNames(checkout: string): ReturnType<Generator> {
   return {
-    resources: await synthesiseResources(checkout, { withLaterKeys: false }),
+    resources: await synthesiseResources(checkout, "0.1"),
     configuration: await readEveryKey(checkout),
   };
 }
 
-async function generateLaterNames(checkout: string): ReturnType<Generator> {
+async function generateLaterNames(checkout: string, version: Version): ReturnType<Generator> {
   return {
-    resources: await synthesiseResources(checkout, { withLaterKeys: true }),
+    resources: await synthesiseResources(checkout, version),
     configuration: await readEveryKey(checkout),
     "later-configuration": await readEveryKey(checkout, laterKeys),
     "public-types": await readPublicTypes(checkout),
     commands: await readCommands(checkout),
     "stored-types": readStoredTypes(checkout),
     "metric-names": await readMetricNames(checkout),
+  };
+}
+
+async function generateNamesSince03(checkout: string): ReturnType<Generator> {
+  return {
+    ...(await generateLaterNames(checkout, "0.3")),
+    "0.3-configuration": await readEveryKey(checkout, keysSince03),
+    "0.3-stored-types": readStoredTypesSince03(checkout),
+    "0.3-metric-names": await readMetricNamesSince03(checkout),
   };
 }
 
@@ -76,6 +100,17 @@ async function generateState(checkout: string): ReturnType<Generator> {
     "control-events": events,
     "received-messages": await runReadScenario(checkout, snapshot),
   };
+}
+
+/** Takes the formats from the configuration with which the tests run the current code. */
+async function generateStateSince03(checkout: string): ReturnType<Generator> {
+  const { formats } = await runWriteScenario(checkout, directDeliveryConfiguration);
+  return { ...(await generateState(checkout)), "written-formats": formats };
+}
+
+async function generateScenario(checkout: string, scenario: Scenario): ReturnType<Generator> {
+  const { formats, ...state } = await writeScenario(scenario, { checkout });
+  return { [`${scenario.name}-state`]: state, [`${scenario.name}-formats`]: formats };
 }
 
 async function generateLaterState(checkout: string): ReturnType<Generator> {

@@ -6,8 +6,10 @@ import { readFixture } from "./support/fixtures.ts";
 import { type PublicTypes, readPublicTypes } from "./support/public-types.ts";
 import { listRemoved, type Surface } from "./support/surface.ts";
 
-describe("types", () => {
-  const released = readFixture<PublicTypes>(releases["0.2"], "public-types");
+const versions = ["0.2", "0.3"] as const;
+
+describe.each(versions)("types of %s", (version) => {
+  const released = readFixture<PublicTypes>(releases[version], "public-types");
   let current: PublicTypes;
   beforeAll(async () => {
     current = await readPublicTypes(currentCheckout, released);
@@ -25,8 +27,8 @@ describe("types", () => {
   });
 });
 
-describe("commands", () => {
-  const released = readFixture<Record<string, Surface>>(releases["0.2"], "commands");
+describe.each(versions)("commands of %s", (version) => {
+  const released = readFixture<Record<string, Surface>>(releases[version], "commands");
   let current: Record<string, Surface>;
   beforeAll(async () => {
     current = await readCommands(currentCheckout);

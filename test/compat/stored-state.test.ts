@@ -10,8 +10,9 @@ import {
   type WriteResult,
 } from "./support/write-scenario.ts";
 
-describe.each(Object.entries(releases))("reading state that %s stored", (_version, commit) => {
-  testStoredState(commit);
+// `earlier-formats` reads what 0.3 stored in these two scenarios, because CI has no time for it.
+describe.each(["0.1", "0.2"] as const)("reading state that %s stored", (version) => {
+  testStoredState(releases[version]);
 });
 
 describe("reading the formats that 0.2 added", () => {
@@ -22,9 +23,9 @@ describe.each([
   {
     fixture: "written-formats",
     run: (checkout: string) => runWriteScenario(checkout, directDeliveryConfiguration),
-    versions: ["0.1", "0.2"],
+    versions: ["0.1", "0.2", "0.3"],
   },
-  { fixture: "later-written-formats", run: runLaterWriteScenario, versions: ["0.2"] },
+  { fixture: "later-written-formats", run: runLaterWriteScenario, versions: ["0.2", "0.3"] },
 ] as const)("$fixture", ({ fixture, run, versions }) => {
   let current: WriteResult["formats"];
   beforeAll(async () => {

@@ -14,6 +14,7 @@ import {
   SendMessageCommand,
 } from "@aws-sdk/client-sqs";
 import { expect, type TestContext } from "vitest";
+import { type Admin, connectAdmin } from "../../admin/index.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { getBrokerAddresses } from "../../core/destination/addresses.ts";
@@ -28,40 +29,6 @@ import { scratchFolder } from "../support/scratch-folder.ts";
 const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
 const polling = { timeout: 150_000, interval: 250 };
 
-const common = { queues: ["declared"], topics: ["prices", "ordered.fifo"], subscriptionGrace: 0 };
-const brokers = {
-  us: { ...common, region: regions.us, consumers: [{ destination: "to.us" }] },
-  eu: {
-    ...common,
-    region: regions.eu,
-    consumers: [
-      { destination: "to.eu" },
-      { destination: "topic://ordered.fifo", clientID: "app", subscriptionName: "ordered" },
-    ],
-  },
-};
-const before: NetworkInput = {
-  network: "up",
-  brokers,
-  links: ["us <-> eu"],
-  jmsBridges: [
-    {
-      name: "archive",
-      source: { broker: "eu", destination: "topic://prices" },
-      target: { broker: "eu", destination: "queue://archive" },
-      qualityOfServiceMode: "DUPLICATES_OK",
-    },
-  ],
-};
-/** The upgrade also declares a queue that the released broker created on first use. */
-const after: NetworkInput = {
-  ...before,
-  brokers: {
-    ...brokers,
-    eu: { ...brokers.eu, queues: ["declared", "late"], adoptedDestinations: ["late"] },
-  },
-};
-
 const fifoBacklog = ["before 1", "before 2", "before 3"];
 
 /** Deploys a released version, and upgrades its brokers to this checkout while messages flow. */
@@ -75,8 +42,8 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
   if ("why" in prepared) return context.skip(prepared.why);
   const cloud = await startMiniStackCloud(prepared.command);
   context.onTestFinished(() => cloud.stop());
-  const upgrade = await deployRelease(cloud, release);
-  const [us, eu] = [openBroker(cloud, "us"), openBroker(cloud, "eu")];
+  const upgrade = await deployRelease(cloud, version);
+  const [us, eu] = [openBroker(cloud, "us", version), openBroker(cloud, "eu", version)];
 
   for (const broker of [us, eu]) await broker.shortenVisibility();
   // The link from us may have started before eu existed. A tick retries it.
@@ -85,6 +52,7 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
   for (const broker of [us, eu])
     for (const queue of ["declared", "late"]) await broker.send(queue, `waiting in ${queue}`);
   await expect.poll(() => us.listSubscriptions("ordered.fifo"), polling).not.toEqual([]);
+  if (isAtLeast03(version)) await storeScheduledAndCopy(cloud, us, eu);
   await us.setFifoFeedEnabled(false);
   for (const body of fifoBacklog) await us.publishInOrder("ordered.fifo", body);
   const traffic = startTraffic({
@@ -122,24 +90,94 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
       await expect.poll(() => broker.receive(queue), polling).toEqual([`waiting in ${queue}`]);
     expect(await broker.isProtected()).toBe(true);
   }
+  if (isAtLeast03(version)) await expectScheduledAndCopy(cloud, eu);
+}
+
+/** The upgrade also declares a queue that the released broker created on first use. */
+function configureNetwork(version: Version, stage: "before" | "after"): NetworkInput {
+  const common = { queues: ["declared"], topics: ["prices", "ordered.fifo"], subscriptionGrace: 0 };
+  return {
+    network: "up",
+    brokers: {
+      us: {
+        ...common,
+        region: regions.us,
+        consumers: [{ destination: "to.us" }],
+        ...(isAtLeast03(version) && {
+          destinationPolicies: [{ destination: "queue://kept", standby: { broker: "eu" } }],
+        }),
+      },
+      eu: {
+        ...common,
+        region: regions.eu,
+        consumers: [
+          { destination: "to.eu" },
+          { destination: "topic://ordered.fifo", clientID: "app", subscriptionName: "ordered" },
+        ],
+        ...(stage === "after" && { queues: ["declared", "late"], adoptedDestinations: ["late"] }),
+      },
+    },
+    links: ["us <-> eu"],
+    jmsBridges: [
+      {
+        name: "archive",
+        source: { broker: "eu", destination: "topic://prices" },
+        target: { broker: "eu", destination: "queue://archive" },
+        qualityOfServiceMode: "DUPLICATES_OK",
+      },
+    ],
+  };
+}
+
+/** Version 0.3 added standbys, scheduled messages and a feed queue for each FIFO topic. */
+function isAtLeast03(version: Version): boolean {
+  return version !== "0.1" && version !== "0.2";
+}
+
+/** Leaves a scheduled message in the table of us, and a folded copy in the journal at eu. */
+async function storeScheduledAndCopy(cloud: Cloud, us: Broker, eu: Broker): Promise<void> {
+  await us.send("reminders", "due tomorrow", { AMQ_SCHEDULED_DELAY: "86400000" });
+  await us.send("kept", "copied");
+  const admin = await openAdmin(cloud);
+  await expect.poll(async () => (await admin.listScheduled()).items, polling).toHaveLength(1);
+  async function countFoldedCopies(): Promise<number | undefined> {
+    await eu.foldJournal();
+    return (await admin.status()).standbys?.[0]?.unconsumed;
+  }
+  await expect.poll(countFoldedCopies, { ...polling, interval: 2_000 }).toBe(1);
+}
+
+async function expectScheduledAndCopy(cloud: Cloud, eu: Broker): Promise<void> {
+  const admin = await openAdmin(cloud);
+  const cancelled = await admin.cancelScheduled({ destination: "queue://reminders" });
+  expect(cancelled.items).toMatchObject([{ broker: "us", destination: "queue://reminders" }]);
+  expect(await admin.promote({ from: "us", to: "eu" })).toMatchObject({ total: 1, sent: 1 });
+  await expect.poll(() => eu.receive("kept"), polling).toEqual(["copied"]);
+}
+
+function openAdmin(cloud: Cloud): Promise<Admin> {
+  const env = cloud.environmentFor(regions.us);
+  return connectAdmin({ network: "up", broker: "us", env, timeoutMs: polling.timeout });
 }
 
 /** Deploys the released version, and returns the cloud assembly of the current one. */
-async function deployRelease(cloud: Cloud, release: string): Promise<string> {
+async function deployRelease(cloud: Cloud, version: Version): Promise<string> {
   const checkout = realpathSync(scratchFolder());
-  extractRelease(release, checkout);
+  extractRelease(releases[version], checkout);
   const [released] = await Promise.all([
-    cloud.synthesise(before, checkout),
+    cloud.synthesise(configureNetwork(version, "before"), checkout),
     cloud.bootstrap(Object.values(regions)),
   ]);
   const [current] = await Promise.all([
-    cloud.synthesise(after),
+    cloud.synthesise(configureNetwork(version, "after")),
     cloud.deployStack(released, "spanmq-up-*"),
   ]);
   return current;
 }
 
-function openBroker(cloud: Cloud, id: keyof typeof regions) {
+type Broker = ReturnType<typeof openBroker>;
+
+function openBroker(cloud: Cloud, id: keyof typeof regions, version: Version) {
   const location = { id: brokerId(id), region: regions[id], account: cloud.account };
   const names = getBrokerAddresses("up", location, sha256);
   const { sqs, sns, lambda, dynamodb } = cloud.clientsFor(location.region);
@@ -151,15 +189,20 @@ function openBroker(cloud: Cloud, id: keyof typeof regions) {
       await sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }));
     return Messages.map(({ Body = "" }) => Body);
   }
-  /** The queue through which the released versions pass every FIFO topic to its links. */
-  const fifoFeed = `${names.prefix}sys-feed.fifo`;
+  /** The queue through which the released version passes the FIFO topic to its links. */
+  const fifoFeed = `${names.prefix}sys-feed${isAtLeast03(version) ? "-ordered" : ""}.fifo`;
   return {
-    send: (queue: string, MessageBody: string) =>
+    send: (queue: string, MessageBody: string, attributes: Record<string, string> = {}) =>
       sqs.send(
         new SendMessageCommand({
           QueueUrl: names.queueUrl(names.ingressQueue),
           MessageBody,
-          MessageAttributes: { destination: { DataType: "String", StringValue: queue } },
+          MessageAttributes: Object.fromEntries(
+            Object.entries({ ...attributes, destination: queue }).map(([name, StringValue]) => [
+              name,
+              { DataType: "String", StringValue },
+            ]),
+          ),
         }),
       ),
     publish: (topic: string, Message: string) =>
@@ -200,6 +243,10 @@ function openBroker(cloud: Cloud, id: keyof typeof regions) {
     shortenVisibility: () => shortenVisibility(sqs, names.prefix),
     tick: () =>
       lambda.send(new InvokeCommand({ FunctionName: names.controlRole, Payload: '{"tick":true}' })),
+    foldJournal: () =>
+      lambda.send(
+        new InvokeCommand({ FunctionName: names.standbyRole, Payload: '{"task":"maintain"}' }),
+      ),
     isProtected: async () => {
       const command = new DescribeTableCommand({ TableName: names.stateTable });
       return (await dynamodb.send(command)).Table?.DeletionProtectionEnabled;

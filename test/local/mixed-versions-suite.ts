@@ -2,7 +2,7 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PublishCommand } from "@aws-sdk/client-sns";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Connection, SubscribeOptions } from "../../client/index.ts";
 import type { NetworkInput } from "../../infra/index.ts";
 import { currentCheckout } from "../compat/support/checkout.ts";
@@ -16,6 +16,8 @@ import {
   resourceArn,
   takeAll,
 } from "../compat/support/queues.ts";
+import { readScenario, writeScenario } from "../compat/support/since-0.3/scenario.ts";
+import { scenariosSince03 } from "../compat/support/since-0.3/scenarios.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "../compat/support/snapshot.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
 import { extractRelease, hasCommit, releases, type Version } from "../support/release.ts";
@@ -79,7 +81,7 @@ export function testMixedVersions(version: Version): void {
         for (const broker of brokers) await produce(network, connections[broker], broker);
         await network.runFor(4);
         // A message that a client still holds would be redelivered when the clock jumps.
-        expect.soft(await waitForEmptyQueues(network, /^q-dead-/)).toEqual([]);
+        expect.soft(await waitForEmptyQueues(network, / q-dead-/)).toEqual([]);
         // Dead letters cross the link after the next scheduled backlog check.
         network.advanceClock(60_000);
         await network.tick();
@@ -98,6 +100,18 @@ export function testMixedVersions(version: Version): void {
       });
     },
   );
+
+  if (version === "0.1" || version === "0.2") return;
+  describe.for(brokers)("while %s and its clients run the release", (released) => {
+    test.for(scenariosSince03)("$claim", async (scenario, { skip }) => {
+      skip(!hasHistory, `The git history does not contain the release, commit ${release}.`);
+      const checkouts = {
+        checkout: currentCheckout,
+        brokerCheckouts: { [released]: releasedCheckout },
+      };
+      await readScenario(scenario, checkouts, await writeScenario(scenario, checkouts));
+    });
+  });
 }
 
 function configureBroker(broker: Broker): NetworkInput["brokers"][string] {

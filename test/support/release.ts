@@ -3,7 +3,7 @@ import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 
 /** The commit of each released version. */
-export const releases = { "0.1": "192ffa0", "0.2": "0c147ab" } as const;
+export const releases = { "0.1": "192ffa0", "0.2": "0c147ab", "0.3": "0703ea8b" } as const;
 
 export type Version = keyof typeof releases;
 

@@ -9,7 +9,10 @@ interface KnownModules {
   "client/index.ts": typeof import("../../../client/index.ts");
   "functions/telemetry/bridge.ts": typeof import("../../../functions/telemetry/bridge.ts");
   "functions/telemetry/broker.ts": typeof import("../../../functions/telemetry/broker.ts");
+  "functions/telemetry/copies.ts": typeof import("../../../functions/telemetry/copies.ts");
+  "functions/telemetry/health.ts": typeof import("../../../functions/telemetry/health.ts");
   "functions/telemetry/poller.ts": typeof import("../../../functions/telemetry/poller.ts");
+  "functions/telemetry/standby.ts": typeof import("../../../functions/telemetry/standby.ts");
   "infra/index.ts": typeof import("../../../infra/index.ts");
   "local/network.ts": typeof import("../../../local/network.ts");
   "local/runtime.ts": typeof import("../../../local/runtime.ts");

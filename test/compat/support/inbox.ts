@@ -18,7 +18,8 @@ export function collectInto(inbox: Inbox, consumer: string): (message: ReceivedM
 
 /**
  * Waits for the clients to empty their queues. Returns the queues that still hold messages after
- * `maxChecks`. If there are none, no duplicate can arrive later.
+ * `maxChecks`. If there are none, no duplicate can arrive later. `ignored` matches the names that it
+ * returns, which are `<broker> <queue>`.
  */
 export async function waitForEmptyQueues(
   network: SteppedNetwork,
@@ -38,7 +39,8 @@ async function findNonEmptyQueues(network: SteppedNetwork, ignored?: RegExp): Pr
   for (const broker of brokers) {
     const { sqs } = network.clients(broker);
     for (const queue of await listQueues(sqs, broker)) {
-      if (/^sys-(control|bridge-.*-orders)$/.test(queue) || ignored?.test(queue)) continue;
+      if (/^sys-(control|bridge-.*-orders)$/.test(queue) || ignored?.test(`${broker} ${queue}`))
+        continue;
       const { Attributes = {} } = await sqs.send(
         new GetQueueAttributesCommand({
           QueueUrl: queueUrl(broker, queue),

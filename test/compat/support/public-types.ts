@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { importFrom } from "./checkout.ts";
@@ -19,15 +19,22 @@ const jsonCommands = {
   check: "cli/commands/check.ts",
   console: "cli/admin/console.ts",
   "consumers, durables": "cli/admin/consumers.ts",
+  delete: "cli/admin/delete.ts",
   destinations: "cli/admin/destinations.ts",
   dlq: "cli/admin/dlq.ts",
   doctor: "cli/admin/doctor.ts",
+  durable: "cli/admin/durable.ts",
+  export: "cli/commands/export.ts",
+  gateway: "cli/commands/gateway.ts",
   import: "cli/commands/import.ts",
   init: "cli/commands/init.ts",
   link: "cli/admin/link.ts",
   local: "cli/commands/local.ts",
   "browse, tail, purge": "cli/admin/messages.ts",
+  "promote --end": "cli/admin/promote.ts",
+  "promote, replay": "cli/admin/recovery.ts",
   receive: "cli/message-format.ts",
+  scheduled: "cli/admin/scheduled.ts",
   send: "cli/commands/send.ts",
   status: "cli/admin/status.ts",
   why: "cli/admin/why.ts",
@@ -46,7 +53,11 @@ export async function readPublicTypes(
 ): Promise<PublicTypes> {
   const entries = await listEntryPoints(checkout);
   const values = await listExportedValues(checkout, Object.values(entries));
-  const files = [...Object.values(entries), ...Object.values(jsonCommands)];
+  // An older release lacks some of the commands.
+  const printers = Object.entries(jsonCommands).filter(([commands, file]) =>
+    released ? commands in released.json : existsSync(join(checkout, file)),
+  );
+  const files = [...Object.values(entries), ...printers.map(([, file]) => file)];
   return TypeReader.run(checkout, files, (reader) => {
     for (const [entry, file] of Object.entries(entries)) {
       for (const [name, symbol] of reader.listExports(file))
@@ -68,7 +79,7 @@ export async function readPublicTypes(
       }
       types.exports[entry] = surface;
     }
-    for (const [commands, file] of Object.entries(jsonCommands))
+    for (const [commands, file] of printers)
       types.json[commands] = reader.describeArguments(file, printedArguments);
     return types;
   });

@@ -1,8 +1,10 @@
 import type { App } from "aws-cdk-lib";
 import type { ITable } from "aws-cdk-lib/aws-dynamodb";
 import type { NetworkInput } from "../../../infra/index.ts";
+import type { Version } from "../../support/release.ts";
 import { importFrom, requireCdk } from "./checkout.ts";
 import { laterKeys } from "./later-keys.ts";
+import { keysSince03 } from "./since-0.3/keys.ts";
 import { synthesiseApp } from "./stacks.ts";
 
 /** Stack name to logical id to the properties that identify the resource. */
@@ -22,6 +24,7 @@ const identifyingProperties = [
   "TopicName",
   "TableName",
   "FunctionName",
+  "BucketName",
   "RoleName",
   "LogGroupName",
   "AlarmName",
@@ -87,15 +90,18 @@ const network: NetworkInput = {
   ],
 };
 
-/** Synthesises an app that uses every construct, and returns what identifies its resources. */
+/** Synthesises an app that uses every construct of a version, and identifies its resources. */
 export async function synthesiseResources(
   checkout: string,
-  { withLaterKeys }: { readonly withLaterKeys: boolean },
+  version: Version,
 ): Promise<ResourcesByStack> {
   const stacks: ResourcesByStack = {};
   const synthesised = await synthesiseApp(checkout, async (app) => {
     await addStacks(checkout, app);
-    if (withLaterKeys) await addLaterStacks(checkout, app);
+    if (version === "0.1") return;
+    await addLaterStacks(checkout, app);
+    if (version === "0.2") return;
+    await addStacksSince03(checkout, app);
   });
   for (const { name, template } of synthesised) {
     const resources = Object.entries<Resource>(template.Resources);
@@ -151,6 +157,23 @@ async function addLaterStacks(checkout: string, app: App): Promise<void> {
     name: "polling",
     source: { amqp: { url: "amqps://example.invalid", destination: "queue://orders" } },
   });
+}
+
+async function addStacksSince03(checkout: string, app: App): Promise<void> {
+  const { Stack, aws_lambda: lambda } = requireCdk(checkout);
+  const infra = await importFrom(checkout, "infra/index.ts");
+  const brokers = infra.buildNetwork(app, infra.readNetwork(keysSince03));
+  const us = brokers.find(({ broker }) => broker === "us");
+  const stack = new Stack(app, "ThirdApplication", {
+    env: { region: "us-east-1", account: "111111111111" },
+  });
+  const props = {
+    runtime: lambda.Runtime.NODEJS_24_X,
+    handler: "index.handler",
+    code: lambda.Code.fromInline("exports.handler = async () => {};"),
+  };
+  us?.queue("orders.fifo").addProducer(new lambda.Function(stack, "Producer", props));
+  us?.queue("orders.fifo").addConsumer(new lambda.Function(stack, "Consumer", props));
 }
 
 function identifyResource({ Type, Properties = {} }: Resource): Record<string, unknown> {

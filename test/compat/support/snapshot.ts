@@ -13,10 +13,11 @@ import {
   SubscribeCommand,
 } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, type Message, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { type Buckets, readBuckets, restoreBuckets } from "./buckets.ts";
 import { type Broker, brokers, listQueues, physicalName, queueUrl, takeAll } from "./queues.ts";
 import type { SteppedNetwork } from "./stepped-network.ts";
 
-/** Everything that a network keeps in DynamoDB, SQS and SNS. */
+/** Everything that a network keeps in DynamoDB, SQS, SNS and S3. */
 export interface Snapshot extends Record<Broker, BrokerSnapshot> {
   readonly takenAtMs: number;
 }
@@ -27,6 +28,8 @@ interface BrokerSnapshot {
   readonly queues: Record<string, StoredMessage[]>;
   /** The attributes of each subscription, by topic ARN. */
   readonly topics: Record<string, Record<string, string>[]>;
+  /** Absent before 0.3. */
+  readonly buckets?: Buckets;
 }
 
 interface StoredMessage {
@@ -46,6 +49,8 @@ export async function takeSnapshot(network: SteppedNetwork): Promise<Snapshot> {
 
 export async function restoreSnapshot(network: SteppedNetwork, snapshot: Snapshot): Promise<void> {
   for (const broker of brokers) await restoreQueues(network, broker, snapshot[broker]);
+  for (const broker of brokers)
+    await restoreBuckets(network, broker, snapshot[broker].buckets ?? {});
   // The emulators assign new table ids and subscription ARNs, and rows refer to both.
   const newIds = new Map<string, string>();
   for (const broker of brokers) {
@@ -74,7 +79,8 @@ async function readBroker(network: SteppedNetwork, broker: Broker): Promise<Brok
     queues[queue] = (await takeAll(sqs, queueUrl(broker, queue))).map(toStoredMessage);
   }
   const topics = await readTopics(network, broker);
-  return { tableId: await readTableId(network, broker), tables, queues, topics };
+  const buckets = await readBuckets(network, broker);
+  return { tableId: await readTableId(network, broker), tables, queues, topics, buckets };
 }
 
 async function readTableId(network: SteppedNetwork, broker: Broker): Promise<string> {

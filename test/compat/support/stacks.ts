@@ -12,7 +12,7 @@ type Resources = Stack["template"]["Resources"];
 /** A broker's stack without the resources that invoke its functions. */
 export interface IdleStack {
   readonly stack: Stack;
-  /** The properties of the custom resource that was taken out. */
+  /** The properties of the broker's custom resource, which was taken out. */
   readonly deployment: { readonly slice: string };
 }
 
@@ -61,9 +61,9 @@ export async function synthesiseIdleStack(
 }
 
 function removeTriggers(stack: Stack): IdleStack {
-  const triggers = ["AWS::Lambda::EventSourceMapping", "Custom::SpanMQBroker"];
+  const trigger = /^(AWS::Lambda::EventSourceMapping$|Custom::)/;
   const all = Object.entries(stack.template.Resources);
-  const kept = new Map(all.filter(([, { Type }]) => !triggers.includes(Type)));
+  const kept = new Map(all.filter(([, { Type }]) => !trigger.test(Type)));
   const Resources: Resources = {};
   for (const [logicalId, { Type, Properties = {}, Metadata = {}, DependsOn = [] }] of kept) {
     const dependencies = DependsOn.filter((dependency) => kept.has(dependency));

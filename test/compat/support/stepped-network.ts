@@ -2,9 +2,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { InvokeCommand } from "@aws-sdk/client-lambda";
+import { S3Client } from "@aws-sdk/client-s3";
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { PutParameterCommand } from "@aws-sdk/client-ssm";
 import type { SQSBatchResponse } from "aws-lambda";
+import type { Admin } from "../../../admin/index.ts";
 import type { Connection, ConnectOptions } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import type { Runtime } from "../../../local/runtime.ts";
@@ -43,7 +45,8 @@ interface ClientOptions extends Pick<ConnectOptions, "onProblem"> {
 /** Which function each queue triggers. */
 const triggers: readonly (readonly [RegExp, string])[] = [
   [/^sys-control$/, "control"],
-  [/^(sys-ingress|sys-feed|in-)/, "dispatch"],
+  [/^(sys-ingress|sys-feed|sys-pending-copies|in-)/, "dispatch"],
+  [/^(sys-journal|sys-standby-tasks)/, "standby"],
   [/^q-legacy$/, "bridge-archive"],
   [/^s-bridge-([a-z]+)$/, "bridge-$1"],
   [/^sys-bridge-([a-z]+)-orders$/, "bridge-$1"],
@@ -71,6 +74,8 @@ export class SteppedNetwork {
   readonly calls: Call[] = [];
   /** Sends to a queue whose URL matches fail in the given way. */
   readonly failingQueues = new Map<RegExp, keyof typeof failureReplies>();
+  /** `runUntilIdle` skips the queues that match, as `<broker> <queue>`. */
+  pausedQueues: RegExp | undefined;
   /** Additions to a counter row whose key matches are throttled. */
   throttledCounters: RegExp | undefined;
   /** The SQS ids that restored messages had when they were stored, by their new ids. */
@@ -111,12 +116,31 @@ export class SteppedNetwork {
     return this.#runtime.clientsFor(regions[broker]);
   }
 
+  /** Names the broker's buckets for journals and large messages, if it has them. */
+  listBuckets(broker: Broker): string[] {
+    return Object.values(this.#stacks.get(broker)?.stack.template.Resources ?? {})
+      .filter(({ Type }) => Type === "AWS::S3::Bucket")
+      .map(({ Properties }) => String(Properties?.BucketName));
+  }
+
+  createS3Client(broker: Broker): S3Client {
+    const client = new S3Client({
+      region: regions[broker],
+      endpoint: String(this.#runtime.endpoints.s3),
+      credentials: { accessKeyId: "test", secretAccessKey: "test" },
+      forcePathStyle: true,
+    });
+    this.#cleanups.push(() => client.destroy());
+    return client;
+  }
+
+  /** Points every service at the proxy, except S3, whose requests are not JSON. */
   environment(broker: Broker): Record<string, string> {
     const variables = Object.entries(this.#runtime.environmentFor(regions[broker]));
     return Object.fromEntries(
       variables.map(([name, value]) => [
         name,
-        name.includes("ENDPOINT_URL") ? this.#proxyUrl : value,
+        /ENDPOINT_URL_(?!S3)/.test(name) ? this.#proxyUrl : value,
       ]),
     );
   }
@@ -140,6 +164,15 @@ export class SteppedNetwork {
     });
     this.#cleanups.push(() => this.#close(connection));
     return connection;
+  }
+
+  async connectAdmin(broker: Broker): Promise<Admin> {
+    const { connectAdmin } = await importFrom(this.#checkoutOf(broker), "admin/index.ts");
+    const env = {
+      ...this.environment(broker),
+      AWS_ACCESS_KEY_ID: getFunctionAccessKey(regions[broker], "operator"),
+    };
+    return connectAdmin({ network: "compat", broker, env });
   }
 
   /** Calls the custom resource as CloudFormation does, and returns its physical id. */
@@ -183,12 +216,16 @@ export class SteppedNetwork {
     await this.runFor(4);
   }
 
-  /** Runs the handlers until a client call that waits for them has finished. */
-  async runDuring<Result>(call: Promise<Result>): Promise<Result> {
+  /**
+   * Runs the handlers until a client call that waits for them has finished. The clock advances by
+   * `stepMs` in each round.
+   */
+  async runDuring<Result>(call: Promise<Result>, stepMs = 0): Promise<Result> {
     const finished = Promise.allSettled([call]);
     for (let round = 0; round < maxWaitRounds; round += 1) {
       await this.runUntilIdle();
       if (await Promise.race([finished, sleep(100)])) return call;
+      this.advanceClock(stepMs);
       this.answerClientPolls();
     }
     const warnings = this.telemetry.filter(({ level }) => level === "WARN").slice(-5);
@@ -209,6 +246,7 @@ export class SteppedNetwork {
     let batches = 0;
     for (const broker of brokers) {
       for (const queue of await listQueues(this.clients(broker).sqs, broker)) {
+        if (this.pausedQueues?.test(`${broker} ${queue}`)) continue;
         while (await this.runBatch(broker, queue)) batches += 1;
       }
     }

@@ -1,5 +1,6 @@
 import type { AttributeValue } from "@aws-sdk/client-dynamodb";
 import type { SendMessageBatchRequestEntry } from "@aws-sdk/client-sqs";
+import type { Buckets } from "./buckets.ts";
 import type { Call } from "./proxy.ts";
 import { type Broker, brokers } from "./queues.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -11,7 +12,7 @@ type Sample = readonly [format: string, value: unknown];
 
 /** Fields whose text is prose, random, or free to change. Only their type is recorded. */
 const freeText =
-  /(^|\.)(why|attempt|pass|sig|burialSig|batch|policy|tableId|timestamp|messageId|eventId|ref|dlqDeliveryFailureCause)$/;
+  /(^|\.)(why|attempt|pass|sig|burialSig|batch|policy|tableId|timestamp|messageId|eventId|ref|stays\[\]|dlqDeliveryFailureCause)$/;
 
 /**
  * Lists what the handlers and clients wrote, by format. Each line is a field path with its type, or
@@ -28,6 +29,7 @@ export function describeWrites(
   const samples = [
     ...calls.flatMap(sampleCall),
     ...rows.map(sampleRow),
+    ...brokers.flatMap((broker) => sampleObjects(snapshot[broker].buckets ?? {})),
     ...documents.map(sampleTelemetry),
   ];
   const formats = new Map<string, Set<string>>();
@@ -83,7 +85,28 @@ function sampleRow(row: Row): Sample {
   for (const [name, { S, N }] of Object.entries(row)) {
     fields[name] = name === "v" || name === "plan" ? JSON.parse(String(S)) : (S ?? Number(N));
   }
+  if (row.pk?.S?.startsWith("scheduled")) return sampleScheduledRow(fields);
   return [row.claim ? "claim" : `row ${row.pk?.S?.split("#")[0]}`, fields];
+}
+
+/** The keys, stay and digest derive from a random id, and a part holds a piece of a signed message. */
+function sampleScheduledRow({ pk, sk, v, ...fields }: Record<string, unknown>): Sample {
+  const kind = String(pk).split("#")[0];
+  const keys = { pk: String(pk).replace(/\d$/, "*"), sk: String(sk).replace(/[^|.]+/g, "*") };
+  const value = JSON.stringify(v, (key, field) =>
+    ["stay", "digest", "text"].includes(key) ? typeof field : field,
+  );
+  return [`row ${kind}`, { ...fields, ...keys, v: JSON.parse(value) }];
+}
+
+/** `rare-names` covers the fields of the objects. */
+function sampleObjects(buckets: Buckets): Sample[] {
+  return Object.entries(buckets).flatMap(([bucket, objects]) =>
+    Object.keys(objects).map((key): Sample => {
+      const name = maskRandomIds(key).replace(/\d{12}/, "*");
+      return ["object", { bucket, key: name }];
+    }),
+  );
 }
 
 function listSentMessages({ action, input }: Call): Partial<SendMessageBatchRequestEntry>[] {
@@ -97,6 +120,8 @@ function sampleMessage(url: string, message: Partial<SendMessageBatchRequestEntr
     const event = JSON.parse(MessageBody);
     return [`event ${event.event}`, event];
   }
+  if (url.endsWith("-sys-standby-tasks")) return ["standby task", JSON.parse(MessageBody)];
+  if (/-sys-(journal-|pending-copies)/.test(url)) return sampleJournalRecord(message);
   if (/-sys-bridge-.*-orders$/.test(url)) return ["bridge retry request", JSON.parse(MessageBody)];
   const attributes = Object.keys(MessageAttributes).filter((name) =>
     /^(SpanMQ|destination$)/.test(name),
@@ -112,6 +137,14 @@ function sampleMessage(url: string, message: Partial<SendMessageBatchRequestEntr
   }
   const header = parseHeader(MessageAttributes.SpanMQ?.StringValue ?? "{}");
   return ["message", { attributes, header, body: MessageBody, MessageGroupId }];
+}
+
+/** Describes the first entry of a journal record, which is one line of JSON. */
+function sampleJournalRecord(message: Partial<SendMessageBatchRequestEntry>): Sample {
+  const { attributes = {}, ...entry } = JSON.parse(message.MessageBody?.split("\n")[0] ?? "");
+  const header = attributes.SpanMQ && parseHeader(attributes.SpanMQ.value);
+  const recordAttributes = Object.keys(message.MessageAttributes ?? {});
+  return [`journal ${entry.kind}`, { ...entry, header, recordAttributes }];
 }
 
 /** Parses the header inside an element of a pack, so that its signature is not compared. */

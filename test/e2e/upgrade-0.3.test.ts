@@ -1,0 +1,5 @@
+import { test } from "vitest";
+import { upgradeUnderTraffic } from "./upgrade-suite.ts";
+
+test("upgrading from 0.3 one region at a time under traffic loses no message", (context) =>
+  upgradeUnderTraffic("0.3", context));
