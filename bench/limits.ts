@@ -37,19 +37,9 @@ export const limits = {
   firstConsumerCalls: 150,
   /** Minimum throughput relative to the bare SDK loop. */
   throughputRatio: 0.85,
-  /** The same without the audit, where CPU is the limit and runs vary more. */
-  unauditedThroughputRatio: { link: 0.75, bridge: 0.85 },
   /** Minimum throughput of the client relative to a hand-batched SDK loop, and to sqs-consumer. */
   clientToSdkLoop: 0.9,
   clientToSqsConsumer: 1,
-  /** Where CPU is the limit: the measured ratios, less a margin for noise. */
-  clientOnLoopback: {
-    send: 0.7,
-    consumeTen: 0.85,
-    consumeMany: 0.7,
-    consumeAndReadIds: 0.55,
-    consumeManyToSqsConsumer: 0.8,
-  },
   /** Minimum throughput through the AMQP gateway relative to the client, at 15 ms per call. */
   gatewayToClient: 0.8,
   /** The gateway's resident memory with 1,000 idle connections. */
@@ -63,4 +53,21 @@ export const limits = {
   catchUpSeconds: 10,
   /** Maximum growth of the client's memory during `npm run soak`. */
   soakMemoryRatio: 1.05,
+} as const;
+
+/**
+ * Regression floors for the cases in which CPU is the limit. They are not targets: each is a
+ * measured ratio, less a margin for noise. `--assert` enforces the floor in place of the target,
+ * which most of these cases miss. The report prints both.
+ */
+export const regressionFloors = {
+  /** The target is `throughputRatio`. */
+  unauditedLink: 0.75,
+  /** The client on loopback. The target is `clientToSdkLoop`. */
+  send: 0.7,
+  consumeTen: 0.85,
+  consumeMany: 0.7,
+  consumeAndReadIds: 0.55,
+  /** The client on loopback. The target is `clientToSqsConsumer`. */
+  consumeManyToSqsConsumer: 0.8,
 } as const;

@@ -2,9 +2,9 @@ import { describeScenario } from "./client/comparison.ts";
 import { limits } from "./limits.ts";
 import { listMissedFigures } from "./model/figures.ts";
 import type { BenchResults } from "./run.ts";
-import { getThroughputTarget } from "./throughput/routes.ts";
+import { getThroughputFloor } from "./throughput/routes.ts";
 
-/** Describes each measured figure that misses its target. */
+/** Describes each measured figure that misses its regression floor, or else its target. */
 export function findMissedTargets({
   calls,
   cost = [],
@@ -43,18 +43,20 @@ export function findMissedTargets({
       ...exceeded(`${what}: calls of control`, sum, atMost.sum ?? Infinity),
     ]),
     ...(throughput ?? []).flatMap(({ way, mode, ratio }) =>
-      ratio >= getThroughputTarget({ way, mode })
-        ? []
-        : [
-            `${way}, ${mode}: messages a second, as a share of the bare loop's: ${formatFigure(ratio)}, the target is at least ${getThroughputTarget({ way, mode })}`,
-          ],
+      fellShort(
+        `${way}, ${mode}: messages a second, as a share of the bare loop's`,
+        ratio,
+        limits.throughputRatio,
+        getThroughputFloor({ way, mode }),
+      ),
     ),
-    ...client.flatMap(({ peer, ratio, atLeast = 0, ...scenario }) =>
-      ratio >= atLeast
-        ? []
-        : [
-            `${describeScenario(scenario)}: the client's throughput relative to ${peer}: ${formatFigure(ratio)}, the target is at least ${atLeast}`,
-          ],
+    ...client.flatMap(({ peer, ratio, atLeast = 0, floor, ...scenario }) =>
+      fellShort(
+        `${describeScenario(scenario)}: the client's throughput relative to ${peer}`,
+        ratio,
+        atLeast,
+        floor,
+      ),
     ),
     ...[...cost, ...(standby?.costs ?? [])].flatMap(({ name, dollars, atMost = Infinity }) =>
       exceeded(`${name}: dollars for a million messages`, dollars, atMost),
@@ -77,6 +79,17 @@ export function findMissedTargets({
         ]
       : []),
   ];
+}
+
+function fellShort(
+  what: string,
+  figure: number,
+  target: number,
+  floor: number | undefined,
+): readonly string[] {
+  if (figure >= (floor ?? target)) return [];
+  const floorText = floor === undefined ? "" : `the regression floor is ${floor}, and `;
+  return [`${what}: ${formatFigure(figure)}, ${floorText}the target is at least ${target}`];
 }
 
 /** The tolerance absorbs floating-point error in the quotients. */

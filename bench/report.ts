@@ -10,7 +10,7 @@ import type { Rate } from "./rates/measure-rates.ts";
 import type { BenchResults } from "./run.ts";
 import type { StandbyCost } from "./standby/cost.ts";
 import type { Throughput } from "./throughput/measure-throughput.ts";
-import { getThroughputTarget } from "./throughput/routes.ts";
+import { getThroughputFloor } from "./throughput/routes.ts";
 
 /** Formats the results as one Markdown table per part. */
 export function report({
@@ -187,17 +187,18 @@ function throughputReport(measured: readonly Throughput[]): string {
       ...[ratio, Math.min(...ratios), Math.max(...ratios), cpuRatio].map((value) =>
         value.toFixed(2),
       ),
-      getThroughputTarget({ way, mode }).toFixed(2),
+      limits.throughputRatio.toFixed(2),
+      getThroughputFloor({ way, mode })?.toFixed(2) ?? "",
     ],
   );
   const head = [`median of ${measured[0]?.rounds ?? 0} rounds`, "hops"];
   const figures = ["messages a second", "bare loop", "ratio", "lowest", "highest", "of CPU"];
-  return table([[...head, ...figures, "at least"], ...rows]);
+  return table([[...head, ...figures, "target", "regression floor"], ...rows]);
 }
 
 function clientReport(comparisons: readonly ClientComparison[]): string {
   const rows = comparisons.map(
-    ({ peer, perSecond, peerPerSecond, ratio, ratios, cpuRatio, atLeast, ...scenario }) => [
+    ({ peer, perSecond, peerPerSecond, ratio, ratios, cpuRatio, atLeast, floor, ...scenario }) => [
       describeScenario(scenario),
       peer,
       ...[perSecond, peerPerSecond].map((speed) => speed.toFixed(0)),
@@ -205,11 +206,12 @@ function clientReport(comparisons: readonly ClientComparison[]): string {
         value.toFixed(2),
       ),
       atLeast?.toFixed(2) ?? "",
+      floor?.toFixed(2) ?? "",
     ],
   );
   const head = ["the client, median of the rounds", "peer"];
   const figures = ["messages a second", "the peer's", "ratio", "lowest", "highest", "of CPU"];
-  return table([[...head, ...figures, "at least"], ...rows]);
+  return table([[...head, ...figures, "target", "regression floor"], ...rows]);
 }
 
 function outageReport({ healthyQueue, catchUp }: Outage): string {

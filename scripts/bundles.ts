@@ -14,7 +14,11 @@ export interface Bundle {
   readonly loadMs: number;
 }
 
-/** Each handler's maximum minified size in KB. It catches dependencies that slow cold starts. */
+/**
+ * Each handler's maximum minified size in KB. These are regression limits, not targets: each is the
+ * measured size plus a margin, so that a dependency that slows cold starts is noticed.
+ * docs/design/performance.md has the original targets.
+ */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
   amqp: 1180,
   dispatch: 720,

@@ -1,6 +1,6 @@
 import { batch } from "../harness/queues.ts";
 import type { Time } from "../harness/time.ts";
-import { limits } from "../limits.ts";
+import { limits, regressionFloors } from "../limits.ts";
 import { median } from "../median.ts";
 import type { ConsumerName } from "./consumers.ts";
 import type { SenderName } from "./senders.ts";
@@ -33,6 +33,8 @@ export interface ClientComparison extends Scenario {
   readonly cpuRatio: number;
   /** The target for `ratio`, if there is one. */
   readonly atLeast?: number;
+  /** The regression floor that `--assert` enforces in place of the target, if there is one. */
+  readonly floor?: number;
 }
 
 /** Compares each of the client's rounds with the same round of each peer. */
@@ -47,7 +49,8 @@ export function compareWithPeers(
     if (peer === "SpanMQ") return [];
     const divide = (field: keyof Time): number[] =>
       theirs.map((time, round) => time[field] / (ours[round]?.[field] ?? Number.NaN));
-    const atLeast = getTarget(scenario, peer);
+    const atLeast = getTarget(peer);
+    const floor = atLeast === undefined ? undefined : getFloor(scenario, peer);
     return {
       ...scenario,
       peer,
@@ -57,23 +60,27 @@ export function compareWithPeers(
       ratios: divide("seconds"),
       cpuRatio: median(divide("cpu")),
       ...(atLeast !== undefined && { atLeast }),
+      ...(floor !== undefined && { floor }),
     };
   });
 }
 
-function getTarget(
+function getTarget(peer: Peer): number | undefined {
+  if (peer === "SDK loop, overlapping deletes") return undefined;
+  return peer === "SDK loop" ? limits.clientToSdkLoop : limits.clientToSqsConsumer;
+}
+
+function getFloor(
   { operation, delayMs, concurrency, readsIds }: Scenario,
   peer: Peer,
 ): number | undefined {
-  if (peer === "SDK loop, overlapping deletes") return undefined;
-  if (delayMs > 0) return peer === "SDK loop" ? limits.clientToSdkLoop : limits.clientToSqsConsumer;
-  const loopback = limits.clientOnLoopback;
+  if (delayMs > 0) return undefined;
   const isOneBatch = concurrency <= batch;
   if (peer !== "SDK loop")
-    return isOneBatch ? limits.clientToSqsConsumer : loopback.consumeManyToSqsConsumer;
-  if (operation === "send") return loopback.send;
-  if (readsIds) return loopback.consumeAndReadIds;
-  return isOneBatch ? loopback.consumeTen : loopback.consumeMany;
+    return isOneBatch ? undefined : regressionFloors.consumeManyToSqsConsumer;
+  if (operation === "send") return regressionFloors.send;
+  if (readsIds) return regressionFloors.consumeAndReadIds;
+  return isOneBatch ? regressionFloors.consumeTen : regressionFloors.consumeMany;
 }
 
 export function describeScenario({ operation, readsIds, concurrency, delayMs }: Scenario): string {

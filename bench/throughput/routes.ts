@@ -1,6 +1,6 @@
 import type { BenchNetwork } from "../harness/network.ts";
 import type { QueueHandle } from "../harness/queues.ts";
-import { limits } from "../limits.ts";
+import { regressionFloors } from "../limits.ts";
 
 /** A link or bridge whose throughput is measured. `hops` counts its queue-to-queue moves. */
 export interface Route {
@@ -50,8 +50,8 @@ export const routes: readonly Route[] = [
   },
 ];
 
-/** Returns the minimum throughput relative to the bare loop. */
-export function getThroughputTarget({ way, mode }: Pick<Route, "way" | "mode">): number {
+/** Returns the route's regression floor relative to the bare loop, if it has one. */
+export function getThroughputFloor({ way, mode }: Pick<Route, "way" | "mode">): number | undefined {
   const isAudited = routes.some((route) => route.mode === mode && route.isAudited);
-  return isAudited ? limits.throughputRatio : limits.unauditedThroughputRatio[way];
+  return way === "link" && !isAudited ? regressionFloors.unauditedLink : undefined;
 }

@@ -49,7 +49,7 @@ function link(ratio: number): BenchResults {
   return { machine, throughput: [throughput] };
 }
 
-function consumer(ratio: number, target: { atLeast?: number }): BenchResults {
+function consumer(ratio: number, target: { atLeast?: number; floor?: number }): BenchResults {
   const scenario = { operation: "consume", delayMs: 15, concurrency: 10, messages: 10 } as const;
   const speed = { perSecond: 1, peerPerSecond: 1, ratio, ratios: [ratio], cpuRatio: 1 };
   return { machine, client: [{ ...scenario, ...speed, ...target, peer: "SDK loop" }] };
@@ -133,6 +133,18 @@ describe("missed targets:", () => {
       results: consumer(0.89, { atLeast: 0.9 }),
       says: [
         "consume, 10 at once, 15 ms per call: the client's throughput relative to SDK loop: 0.89, the target is at least 0.9",
+      ],
+    },
+    {
+      rule: "accepts a client between its regression floor and its target",
+      results: consumer(0.7, { atLeast: 0.9, floor: 0.7 }),
+      says: [],
+    },
+    {
+      rule: "reports a client below its regression floor, with the target",
+      results: consumer(0.69, { atLeast: 0.9, floor: 0.7 }),
+      says: [
+        "consume, 10 at once, 15 ms per call: the client's throughput relative to SDK loop: 0.69, the regression floor is 0.7, and the target is at least 0.9",
       ],
     },
     { rule: "accepts latency and catch-up time at the limit", results: hanging(1.2, 10), says: [] },
