@@ -14,7 +14,7 @@ function aLink(fields: Partial<LinkRecord> = {}): LinkRecord {
 const started = aLink({ state: "started", answeredAt: 1_000 });
 const lease = 10;
 
-describe("isAway with a peerLease of ten seconds", () => {
+describe("isPeerUnavailable with a peerLease of ten seconds", () => {
   test.for([
     { rule: "is true before the first probe", record: undefined, now: 0, away: true },
     {
@@ -73,7 +73,7 @@ describe("decideProbe", () => {
   });
 });
 
-describe("decideAnswer at 1500", () => {
+describe("applyProbeReply at 1500", () => {
   test.for([
     {
       rule: "starts the link and records its lag on the first response",

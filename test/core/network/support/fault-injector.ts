@@ -25,6 +25,8 @@ export interface FaultInjector {
   /** Stops injecting faults. */
   end(): void;
   countCrashes(): number;
+  /** The faults that a send returned, and the crashes. Other calls ignore most faults. */
+  readonly fired: readonly Fault[];
 }
 
 /**
@@ -36,14 +38,14 @@ export function createFaultInjector(
   timeChecks = Number.POSITIVE_INFINITY,
 ): FaultInjector {
   let calls = 0;
-  let crashCount = 0;
+  const fired: Fault[] = [];
   let quietUntil = 0;
   let isOver = script.length === 0;
   const steps = [...script, ...Array<undefined>(healthyCalls)];
   const nextFault = (): Fault | undefined => {
     const isQuiet = injector.now() === 0 || injector.now() < quietUntil;
     const fault = isOver || isQuiet ? undefined : steps[calls++ % steps.length];
-    if (fault === "crash") crashCount += 1;
+    if (fault === "crash") fired.push(fault);
     if (fault && fault !== "rejected") quietUntil = injector.now() + faultGapMs;
     return fault;
   };
@@ -55,6 +57,7 @@ export function createFaultInjector(
     const faults = entries.map((): EntryFault | undefined => {
       const fault = crashes ? "fails" : nextFault();
       crashes ||= fault === "crash";
+      if (fault && !crashes) fired.push(fault);
       return fault === "crash" ? undefined : fault;
     });
     return { entries: faults, crashesAfter: () => crashes };
@@ -65,7 +68,8 @@ export function createFaultInjector(
     end: () => {
       isOver = true;
     },
-    countCrashes: () => crashCount,
+    countCrashes: () => fired.filter((fault) => fault === "crash").length,
+    fired,
     disturbance: {
       ...noDisturbance,
       timeLeft: () => {

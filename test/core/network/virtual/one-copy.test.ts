@@ -86,8 +86,11 @@ test("a remote subscriber gets each message once while the first consumer queue 
   expect([listReceived(subscriber), listReceived(consumer)]).toEqual([sent, sent.slice(1)]);
 });
 
+/** The first two calls are not sends, so they cannot time out. */
 const faultCases = faultKinds.flatMap((fault) =>
-  [0, 1, 2, 3, 5, 8].map((calls) => ({ fault, calls })),
+  (fault === "crash" || fault === "rejected" ? [0, 1, 2, 3, 5, 8] : [2, 3, 4, 5, 8, 9]).map(
+    (calls) => ({ fault, calls }),
+  ),
 );
 
 test.for(faultCases)(
@@ -107,6 +110,7 @@ test.for(faultCases)(
     await net.run(20 * 60_000);
     injector.end();
     await net.run(30 * 60_000);
+    expect(injector.fired).toContain(fault);
     // A last hop that succeeded unnoticed is repeated, as for any destination.
     const mayRepeat = fault === "crash" || fault === "response lost";
     for (const received of clients.map((client) => listReceived(client)))
