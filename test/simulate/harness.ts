@@ -186,15 +186,18 @@ export function createHarness(net: SimulatedNetwork, losesEvents = false) {
       consumers: consumers.present(),
     }),
     run: net.run,
-    /** Whether no broker has interrupted or postponed control events, or a FIFO handover. */
+    /** Whether no broker has interrupted or postponed control events. */
     isIdle: (): boolean =>
       net
         .brokers()
         .every(
-          ({ where: { own }, stateStore }) =>
-            net.cloud.queues.depth(own.queueArn(own.controlQueue))?.inFlight === 0 &&
-            stateStore.all("view").every(({ handover }) => !handover),
+          ({ where: { own } }) =>
+            net.cloud.queues.depth(own.queueArn(own.controlQueue))?.inFlight === 0,
         ),
+    hasHandover: (): boolean =>
+      net
+        .brokers()
+        .some(({ stateStore }) => stateStore.all("view").some(({ handover }) => handover)),
     found: () => readDemandState(net, consumers.findQueueOwner),
     left: (): readonly QueuedCopy[] =>
       readQueuedCopies(net, (body) => sent.filter((message) => message.body === body)),

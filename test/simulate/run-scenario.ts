@@ -19,6 +19,8 @@ const minute = 60_000;
 const rateWindowMs = 6_000;
 /** The convergence timeout. Brokers check a queue for direct sends at least every ten minutes. */
 const convergenceMinutes = 30;
+/** A handover stops waiting after ten minutes without progress. */
+const handoverMinutes = 11;
 
 /** Runs a scenario until the network has recovered. The run is deterministic. */
 export async function runScenario(
@@ -85,6 +87,9 @@ export async function runScenario(
   }
   // Messages to a new topic are retried with backoff.
   await harness.run(2 * minute);
+  // A FIFO handover may hold the last messages. It must end by itself.
+  for (let turn = 0; turn < handoverMinutes && harness.hasHandover(); turn += 1)
+    await harness.run(minute);
   const rest = {
     left: harness.left(),
     found: harness.found(),

@@ -4,8 +4,8 @@ import { simulateRuns } from "./run.ts";
 
 describe(`random scenarios on random networks, seed ${seed}`, () => {
   test("violate no invariant", async () => {
-    const { broken, runs } = await simulateRuns(40, seed);
-    expect({ broken, runs }).toEqual({ broken: [], runs: 40 });
+    const { broken, runs } = await simulateRuns(60, seed);
+    expect({ broken, runs }).toEqual({ broken: [], runs: 60 });
   });
 
   test("give the same report for the same seed", async () => {

@@ -5,6 +5,8 @@ export interface RequestResult {
   readonly replies: readonly { readonly body: string; readonly holder: string }[];
   /** The inboxes and rows that remain after all requesters have left. */
   readonly leftovers: readonly string[];
+  /** Each entry permits one more reply to the request with that body. */
+  readonly drainNotParked: readonly string[];
 }
 
 export function getRequestBody(requester: number, round: number): string {
@@ -14,7 +16,7 @@ export function getRequestBody(requester: number, round: number): string {
 /** Describes each reply that was lost, duplicated or misdelivered, and each leaked resource. */
 export function findRequestViolations(
   scenario: RequestScenario,
-  { replies, leftovers }: RequestResult,
+  { replies, leftovers, drainNotParked }: RequestResult,
 ): string[] {
   const violations = leftovers.map((name) => `${name} was left behind`);
   for (const [index, requester] of scenario.requesters.entries()) {
@@ -22,7 +24,8 @@ export function findRequestViolations(
     for (const round of scenario.rounds.keys()) {
       const body = getRequestBody(index, round);
       const holders = replies.filter((reply) => reply.body === body).map(({ holder }) => holder);
-      if (holders.join() !== expected)
+      const repeats = drainNotParked.filter((each) => each === body).length;
+      if ([...new Set(holders)].join() !== expected || holders.length > 1 + repeats)
         violations.push(`the reply to ${body} reached [${holders}] instead of [${expected}]`);
     }
   }

@@ -74,6 +74,7 @@ export async function runRequestScenario(
   return {
     replies: listReplies(net, clients),
     leftovers: listTemporaryResources(net),
+    drainNotParked: faults.drainNotParked,
     faultCounts: injector.faultCounts,
   };
 }

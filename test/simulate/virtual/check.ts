@@ -5,8 +5,15 @@ export interface Copy extends Consumer {
   readonly body: string;
 }
 
-/** Describes each message of which a target queue has too few or too many copies. */
-export function findWrongCounts(scenario: VirtualScenario, copies: readonly Copy[]): string[] {
+/**
+ * Describes each message of which a target queue has too few or too many copies. Each entry of
+ * `drainNotParked` permits one more copy of that body.
+ */
+export function findWrongCounts(
+  scenario: VirtualScenario,
+  copies: readonly Copy[],
+  drainNotParked: readonly string[] = [],
+): string[] {
   const sends = scenario.steps.filter((step) => step.step === "send");
   return scenario.rule.targets.flatMap(({ queue, colour }) =>
     sends.flatMap((send) =>
@@ -15,8 +22,9 @@ export function findWrongCounts(scenario: VirtualScenario, copies: readonly Copy
           .filter((copy) => copy.destination === queue && copy.body === body)
           .map(({ at }) => at);
         const isWanted = colour === undefined || colour === send.colour;
+        const repeats = drainNotParked.filter((each) => each === body).length;
         const isCorrect = isWanted
-          ? hasOneCopy(scenario, send, queue, holders)
+          ? hasOneCopy(scenario, send, queue, holders, repeats)
           : holders.length === 0;
         return isCorrect ? [] : [`${body}, sent at ${send.at}, reached ${queue} at [${holders}]`];
       }),
@@ -30,10 +38,11 @@ function hasOneCopy(
   send: Send,
   queue: string,
   holders: readonly string[],
+  repeats: number,
 ): boolean {
-  if (scenario.networked !== "source") return holders.length === 1;
+  if (scenario.networked !== "source") return holders.length >= 1 && holders.length <= 1 + repeats;
   return (
-    new Set(holders).size === holders.length &&
+    holders.length <= new Set(holders).size + repeats &&
     holders.every((at) => scenario.owners.includes(at)) &&
     listRequiredHolders(scenario, send, queue).every((at) => holders.includes(at))
   );

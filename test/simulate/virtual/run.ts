@@ -5,7 +5,7 @@ import type { SimulatedClient } from "../../support/simulator/client.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import type { Violation } from "../check.ts";
 import { type Copy, findWrongCounts } from "./check.ts";
-import { createVirtualFaults } from "./faults.ts";
+import { createVirtualFaults, type VirtualFaults } from "./faults.ts";
 import {
   type Consumer,
   generateVirtualScenario,
@@ -16,6 +16,11 @@ import {
 
 export const oneCopyInvariant = "each target queue of a virtual destination gets exactly one copy";
 
+interface VirtualResult extends Pick<VirtualFaults, "drainNotParked"> {
+  readonly copies: readonly Copy[];
+  readonly faultCounts: FaultCounts;
+}
+
 /** Covers the redelivery of a crashed batch (six minutes) and the retries that follow it. */
 const recoveryMs = 20 * 60_000;
 
@@ -25,8 +30,8 @@ export async function checkVirtualSeed(
 ): Promise<{ readonly broken: readonly Violation[]; readonly faultCounts: FaultCounts }> {
   const scenario = generateVirtualScenario(seed);
   try {
-    const { copies, faultCounts } = await runVirtualScenario(scenario);
-    const what = findWrongCounts(scenario, copies);
+    const { copies, drainNotParked, faultCounts } = await runVirtualScenario(scenario);
+    const what = findWrongCounts(scenario, copies, drainNotParked);
     if (what.length === 0) return { broken: [], faultCounts };
     return {
       broken: [{ invariant: oneCopyInvariant, what: [describeLayout(scenario), ...what] }],
@@ -41,9 +46,7 @@ export async function checkVirtualSeed(
 }
 
 /** Lets demand spread, runs the steps under faults, and collects the copies after recovery. */
-export async function runVirtualScenario(
-  scenario: VirtualScenario,
-): Promise<{ readonly copies: readonly Copy[]; readonly faultCounts: FaultCounts }> {
+export async function runVirtualScenario(scenario: VirtualScenario): Promise<VirtualResult> {
   const { seed, network, rule, consumers, steps, edges } = scenario;
   const injector = createFaultInjector(createSeededRandom(seed), (fault) => [
     `virtual destination × ${fault}`,
@@ -83,6 +86,7 @@ export async function runVirtualScenario(
   );
   return {
     copies: [...received, ...listQueuedCopies(net, scenario)],
+    drainNotParked: disturbance.drainNotParked,
     faultCounts: injector.faultCounts,
   };
 }

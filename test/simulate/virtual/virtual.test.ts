@@ -39,4 +39,15 @@ describe("virtual destinations on random networks with faults", () => {
       expect(findWrongCounts(scenario, [...copies, ...first]).join()).toContain("m0-0");
     },
   );
+
+  test("a drain that cannot park a timed-out send permits one more copy, and no loss", async () => {
+    const scenario = generateVirtualScenario(23);
+    const { copies, drainNotParked } = await runVirtualScenario(scenario);
+    const [body] = drainNotParked;
+    const copy = copies.find((each) => each.body === body) ?? expect.fail("Every drain parked.");
+    const check = (all: typeof copies) => findWrongCounts(scenario, all, drainNotParked);
+    expect(check([...copies, copy])).toEqual([]);
+    expect(check([...copies, copy, copy])).toHaveLength(1);
+    expect(check(copies.filter((each) => each.body !== body))).not.toEqual([]);
+  });
 });
