@@ -1,9 +1,11 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
+import { findExceededCeilings } from "../support/histories/order-counts.ts";
 import { parseWholeNumber } from "../support/histories/whole-number.ts";
 import { expectedFifoRows, expectedRows, fifoCoverageRuns, fullCoverageRuns } from "./coverage.ts";
 import { traceMessage } from "./network/trace.ts";
 import { runOrderCommand } from "./order/command.ts";
+import { orderCeilings } from "./order-ceilings.ts";
 import { runInParallel } from "./parallel.ts";
 
 const help = `npm run --silent chaos -- [--runs N] [--seed S] [--workers W]
@@ -19,8 +21,9 @@ runs, also exits with code 1 if an expected combination of fault,
 port and path never occurred. FIFO packs and takeovers must occur within ${fifoCoverageRuns} runs.
 
 A takeover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
-it cannot keep the order, the scenario's order is not checked. The report counts these as
-"abandoned handover".
+it cannot keep the order, only the messages that are then under way may be overtaken. The report's
+"order" counts risks and actual reorderings by cause, including the causes that no broker reports.
+Exits with code 1 if a count is above its ceiling in test/chaos/order-ceilings.ts.
 
   --runs N      number of runs, each with a network, takeover, bridge and mesh scenario
                 (default: 300)
@@ -73,8 +76,10 @@ try {
       ...(runs >= fullCoverageRuns ? expectedRows : []),
     ];
     const neverFired = expected.filter((row) => !report.faultCounts[row]);
-    process.stdout.write(`${JSON.stringify({ seed, ...report, neverFired }, null, 2)}\n`);
-    process.exitCode = report.broken.length > 0 || neverFired.length > 0 ? 1 : 0;
+    const aboveCeiling = findExceededCeilings(report.order, runs, orderCeilings);
+    const output = { seed, ...report, neverFired, aboveCeiling };
+    process.stdout.write(`${JSON.stringify(output, null, 2)}\n`);
+    process.exitCode = report.broken.length + neverFired.length + aboveCeiling.length > 0 ? 1 : 0;
   }
 } catch (error) {
   if (!(error instanceof TypeError)) throw error;

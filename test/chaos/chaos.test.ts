@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { SendRequest } from "../../core/ports/send.ts";
+import { findExceededCeilings } from "../support/histories/order-counts.ts";
 import { seed } from "../support/seed.ts";
 import { type Disturbance, noDisturbance } from "../support/simulator/disturbance.ts";
 import { type Cell, createBody } from "./cells.ts";
@@ -7,12 +8,14 @@ import { findViolations } from "./invariants.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
 import { runTakeoverScenario } from "./network/takeover-scenario.ts";
 import { traceMessage } from "./network/trace.ts";
+import { orderCeilings } from "./order-ceilings.ts";
 import { runChaos } from "./run.ts";
 
 describe(`random scenarios with injected faults, seed ${seed}`, () => {
-  test("violate no invariant", async () => {
-    const { broken, runs } = await runChaos(15, seed);
-    expect({ broken, runs }).toEqual({ broken: [], runs: 15 });
+  test("violate no invariant, and stay below the ceilings for reordering", async () => {
+    const { broken, runs, order } = await runChaos(25, seed);
+    expect({ broken, runs }).toEqual({ broken: [], runs: 25 });
+    expect(findExceededCeilings(order, runs, orderCeilings)).toEqual([]);
   });
 
   test("give the same report for the same seed", async () => {

@@ -1,3 +1,4 @@
+import type { OrderCounts } from "../support/histories/order-counts.ts";
 import { type Cell, isFifo, usesOnce } from "./cells.ts";
 import type { FaultCounts } from "./fault-injector.ts";
 import type { Tally } from "./ledger.ts";
@@ -12,6 +13,8 @@ export interface ScenarioResult {
   readonly exhausted: readonly string[];
   /** The reasons why a deployment that removes drained resources was rejected. */
   readonly refused?: readonly string[];
+  /** The permitted reorderings, by cause. */
+  readonly order?: OrderCounts;
 }
 
 export type ScenarioKind = "network" | "takeover" | "bridge" | "mesh";

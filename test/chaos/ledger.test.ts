@@ -221,24 +221,45 @@ describe("the order check for a FIFO group", () => {
     },
     { rule: "ignores the order between groups", arrivals: ["3", "0", "1", "2"], violations: [] },
     {
-      rule: "ignores a message marked as unordered",
+      rule: "counts the overtaking of a message that may be late",
       arrivals: ["0", "2", "1"],
-      unordered: ["2"],
+      late: ["1"],
+      violations: [],
+      counted: 1,
+    },
+    {
+      rule: "does not count a message that may be late and arrives in order",
+      arrivals: ["0", "1", "2"],
+      late: ["1"],
       violations: [],
     },
     {
-      rule: "still checks the messages not marked as unordered",
-      arrivals: ["1", "2", "0"],
-      unordered: ["2"],
+      rule: "does not let a message that may be late overtake another",
+      arrivals: ["0", "2", "1"],
+      late: ["2"],
       violations: [inOrder],
     },
-  ])("$rule", ({ arrivals, opened = [], unordered = [], violations }) => {
+    {
+      rule: "counts each message that is overtaken by one that may be early",
+      arrivals: ["2", "0", "1"],
+      early: ["2"],
+      violations: [],
+      counted: 2,
+    },
+    {
+      rule: "reports a message if only one of its overtakers may be early",
+      arrivals: ["1", "2", "0"],
+      early: ["2"],
+      violations: [inOrder],
+    },
+  ])("$rule", ({ arrivals, opened = [], late = [], early = [], violations, counted = 0 }) => {
     const ledger = createLedger();
     const body = (n: string) => createBody("fifo-queue.audited", Number(n));
     for (const n of ["0", "1", "2"]) ledger.sent(body(n), ["somebody"], "g");
     if (arrivals.includes("3")) ledger.sent(body("3"), ["somebody"], "h");
     ledger.opened("accepted-unsettled", opened.map(body));
-    ledger.unordered(unordered.map(body));
+    ledger.mayBeOvertaken("restored table", late.map(body));
+    ledger.mayOvertake("restored table", early.map(body));
     for (const n of arrivals) ledger.received("somebody", body(n));
     const result = {
       kind: "network",
@@ -248,6 +269,7 @@ describe("the order check for a FIFO group", () => {
       exhausted: [],
     } as const;
     expect(findViolations(result).map(({ invariant }) => invariant)).toEqual(violations);
+    expect(ledger.countOrder()["restored table"]?.messagesOvertaken ?? 0).toBe(counted);
   });
 });
 

@@ -1,4 +1,5 @@
 import type { SeedRange } from "../support/histories/workers.ts";
+import { drawDepthLag } from "../support/memory/depth-lag.ts";
 import { runMeshScenario } from "./bridge/mesh.ts";
 import { runBridgeScenario } from "./bridge/scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
@@ -13,8 +14,8 @@ export async function runShare(
   for (let at = seed; at < end; at += step)
     emit(
       buildReport([
-        await runNetworkScenario(at),
-        await runTakeoverScenario(at),
+        await runNetworkScenario(at, undefined, drawDepthLag(at)),
+        await runTakeoverScenario(at, undefined, drawDepthLag(at)),
         await runBridgeScenario(at),
         await runMeshScenario(at),
       ]),

@@ -20,7 +20,7 @@ export function createRemoval(
   net: SimulatedNetwork,
   injector: FaultInjector,
   { removed, cells, configuration }: Setup,
-  ledger: Pick<Ledger, "unordered">,
+  ledger: Pick<Ledger, "mayBeOvertaken">,
 ) {
   const deploy = async (removal: "marked" | "gone"): Promise<readonly string[]> => {
     const refusals: string[] = [];
@@ -34,7 +34,10 @@ export function createRemoval(
     begin: async (): Promise<void> => {
       if (!removed) return;
       begun = true;
-      ledger.unordered(listQueuedBodies(net).filter((body) => !isTopic(getCell(body))));
+      ledger.mayBeOvertaken(
+        "removed connector",
+        listQueuedBodies(net).filter((body) => !isTopic(getCell(body))),
+      );
       injector.recordFault("removed connector", "deployment", cells);
       if (removed.queue) injector.recordFault("removed queue", "deployment", removed.queue.name);
       await deploy("marked");

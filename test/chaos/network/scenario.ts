@@ -1,4 +1,5 @@
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { simulate } from "../../support/simulator/network.ts";
 import { type Cell, createBody, isFifo, isTopic } from "../cells.ts";
@@ -24,6 +25,7 @@ export type FaultWrapper = <D extends Disturbance>(disturbance: D, now: () => nu
 export async function runNetworkScenario(
   seed: number,
   wrapFaults: FaultWrapper = (disturbance) => disturbance,
+  lag: DepthLag = {},
 ): Promise<ScenarioResult> {
   const draw = createSeededRandom(seed);
   const injector = createCellFaultInjector(draw);
@@ -37,6 +39,7 @@ export async function runNetworkScenario(
   const now = () => clock.now();
   const faults = wrapFaults(createNetworkFaults(injector, ledger, now), now);
   const net = await simulate(setup.configuration(), {
+    ...lag,
     disturbance: faults,
     conditionsAffectSns: true,
   });
@@ -92,8 +95,10 @@ export async function runNetworkScenario(
     );
     const due =
       way.topic === undefined ? way.queues : [...readers.of(way.topic), ...natives.of(way.topic)];
-    const isKept = isFifo(cell) && (isTopic(cell) || at === home || removal.keepsOrder());
-    for (const body of bodies) ledger.sent(body, due, isKept ? getGroup(at, body) : undefined);
+    for (const body of bodies)
+      ledger.sent(body, due, isFifo(cell) ? getGroup(at, body) : undefined);
+    if (!isTopic(cell) && at !== home && !removal.keepsOrder())
+      ledger.mayBeOvertaken("removed connector", bodies);
     way.send(net, at, bodies);
     if (again.length > 0) way.send(net, at, again);
     // A FIFO resend has the same deduplication id, so it opens no window.
@@ -168,7 +173,8 @@ export async function runNetworkScenario(
     }
     if (restored && step === restoredAfter) {
       // The restored table has no record of the backlog until the broker reconciles it.
-      ledger.unordered(
+      ledger.mayBeOvertaken(
+        "restored table",
         listQueuedBodies(net, (arn) => !arn.includes(`:spanmq-test-${restored.at}-`)),
       );
       restored.restore();
@@ -207,5 +213,6 @@ export async function runNetworkScenario(
     faultCounts: injector.faultCounts,
     exhausted: [],
     refused,
+    order: ledger.countOrder(),
   };
 }

@@ -1,6 +1,8 @@
-import { faultRows, viewRows } from "../../../core/broker/state/rows.ts";
+import { viewRows } from "../../../core/broker/state/rows.ts";
 import { hasSharedConsumers } from "../../../core/routing/view.ts";
+import { watchLaggingCounts, watchOrderReports } from "../../support/histories/order-risks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { chooseDefaultOptions } from "../../support/simulator/fifo-order.ts";
@@ -32,6 +34,7 @@ const actions = ["send", "send", "join", "join", "close", "close", "crash", "hus
 export async function runTakeoverScenario(
   seed: number,
   wrapFaults: FaultWrapper = (disturbance) => disturbance,
+  lag: DepthLag = {},
 ): Promise<ScenarioResult> {
   const draw = createSeededRandom(seed);
   const pick = <T>(row: string, choices: readonly T[]): T =>
@@ -59,9 +62,12 @@ export async function runTakeoverScenario(
       ? pick("lateness", ["arrives", "comes late"] as const)
       : "arrives";
   const net = await simulate(configure(ways, ids, cell), {
+    ...lag,
     disturbance: wrapFaults({ ...permitDeletedQueueRepeats(faults, ledger), getEventOutcome }, now),
   });
   clock.now = net.now;
+  watchOrderReports(net, (cause) => ledger.mayBeOvertaken(cause, ledger.listUnderWay()));
+  watchLaggingCounts(net, (hidden) => ledger.mayBeOvertaken("lagging count", findBodies(hidden)));
 
   const consumers: SimulatedClient[] = [];
   const join = async (): Promise<void> => {
@@ -74,7 +80,8 @@ export async function runTakeoverScenario(
     // Consumers of the shared queue also read its backlog, so only one runs at a time.
     if (style === "shared") await end(consumers.pop(), "close");
     const at = pick("joins at", ids);
-    if (style === "shared") ledger.unordered(listUncountedBacklog(net, at, queue));
+    if (style === "shared")
+      ledger.mayOvertake("uncounted backlog", listUncountedBacklog(net, at, queue));
     const client = net.connect(at);
     const chosen =
       style === "default" ? await chooseDefaultOptions(net.broker(at), queue) : options[style];
@@ -87,7 +94,11 @@ export async function runTakeoverScenario(
   };
   const end = async (client: SimulatedClient | undefined, how: "close" | "crash") => {
     if (!client) return;
-    if (style === "shared") ledger.unordered(await listUnregisteredReceives(net, client, queue));
+    if (style === "shared")
+      ledger.mayOvertake(
+        "unregistered consumer",
+        await listUnregisteredReceives(net, client, queue),
+      );
     if (how === "close") await client.close();
     else client.goSilent();
   };
@@ -104,11 +115,7 @@ export async function runTakeoverScenario(
     net.sendInOrder(at, queue, bodies, (body) => ({ group, deduplicationId: body }));
   };
 
-  let wasAbandoned = false;
-  const run = async (ms: number): Promise<void> => {
-    await net.run(ms);
-    wasAbandoned ||= await hasAbandonedHandover(net);
-  };
+  const { run } = net;
   const restoreLinks = (): void => {
     for (const at of ids)
       for (const other of ids) {
@@ -118,7 +125,7 @@ export async function runTakeoverScenario(
   };
 
   await join();
-  await net.run(minute);
+  await run(minute);
   injector.begin();
   for (let step = 4 + upTo("steps", 6); step > 0; step -= 1) {
     send();
@@ -143,17 +150,13 @@ export async function runTakeoverScenario(
   if (consumers.length === 0) await join();
   for (let turn = 0; turn < 60 && listQueuedBodies(net).length > 0; turn += 1) await run(minute);
 
-  // The broker has reported that it cannot keep the order, which is the documented end of its promise.
-  if (wasAbandoned) {
-    ledger.unordered(sent);
-    injector.recordFault("abandoned handover", "control", cell);
-  }
   return {
     kind: "takeover",
     seed,
     tallies: ledger.check(listQueuedBodies(net)),
     faultCounts: injector.faultCounts,
     exhausted: [],
+    order: ledger.countOrder(),
   };
 }
 
@@ -216,13 +219,6 @@ async function listUnregisteredReceives(
 ): Promise<readonly string[]> {
   const view = await viewRows(net.broker(client.broker).stateStore).read(queue);
   return hasSharedConsumers(view?.value.candidates ?? []) ? [] : client.bodies();
-}
-
-async function hasAbandonedHandover(net: SimulatedNetwork): Promise<boolean> {
-  const rows = await Promise.all(
-    net.brokers().map(({ stateStore }) => faultRows(stateStore).list()),
-  );
-  return rows.flat().some(({ id }) => id.startsWith("handover-abandoned|"));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import type { SendRequest } from "../../../core/ports/send.ts";
 import type { Plan, Target } from "../../../core/routing/plan.ts";
 import { readHeader } from "../../support/header.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { findBodies, getCell, takeoverCells } from "../cells.ts";
 import { runNetworkScenario } from "./scenario.ts";
@@ -15,8 +16,10 @@ export async function traceMessage(seed: number, body: string): Promise<readonly
   const runScenario = takeoverCells.includes(getCell(body))
     ? runTakeoverScenario
     : runNetworkScenario;
-  await runScenario(seed, (disturbance, now) =>
-    withTracing(disturbance, now, (line) => void lines.push(line)),
+  await runScenario(
+    seed,
+    (disturbance, now) => withTracing(disturbance, now, (line) => void lines.push(line)),
+    drawDepthLag(seed),
   );
   const isAbout = (line: string): boolean => line.split(/[ ,]/).includes(body);
   const ids = new Set(

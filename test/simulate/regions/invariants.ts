@@ -1,5 +1,7 @@
 import { groupBy } from "../../../core/group-by.ts";
+import { chooseCause, countOrder, type OrderCounts } from "../../support/histories/order-counts.ts";
 import type { Delivery, History, MessageHistory, Replay } from "./history.ts";
+import type { OrderRisks } from "./order-risks.ts";
 
 export interface Outcome {
   readonly history: History;
@@ -8,8 +10,7 @@ export interface Outcome {
   /** The periods in which a region or a connection between regions had failed. */
   readonly outages: readonly { readonly start: number; readonly end: number }[];
   readonly wasForced: boolean;
-  /** When a broker reported that it could not keep the order of the FIFO queue. */
-  readonly orderRisks: readonly number[];
+  readonly orderRisks: OrderRisks;
 }
 
 /** A client sends its receipts, and notices a promotion, within this time. */
@@ -27,21 +28,19 @@ export function findViolations(outcome: Outcome): readonly string[] {
     ...[
       ...findOvertakes(listReplays(messages)),
       ...findOvertakes(listFirstDeliveries(messages, outcome)).filter(
-        (overtake) => !wasReported(overtake, outcome),
+        ({ earlier }) => !outcome.orderRisks.has(earlier.body),
       ),
     ].map(({ earlier, later }) => `${later.body} overtook ${earlier.body}`),
   ];
 }
 
-export function countReportedOvertakes(outcome: Outcome): number {
-  const turns = listFirstDeliveries([...outcome.history.messages.values()], outcome);
-  return findOvertakes(turns).filter((overtake) => wasReported(overtake, outcome)).length;
-}
-
-/** A report excuses only the overtaking of a message that was under way at that time. */
-function wasReported({ earlier }: Overtake, { history, orderRisks }: Outcome): boolean {
-  const { sentAt, deliveries } = history.messages.get(earlier.body) as MessageHistory;
-  return orderRisks.some((at) => sentAt <= at && at <= (deliveries[0] as Delivery).at);
+export function countOvertakes(outcome: Outcome): OrderCounts {
+  const { history, orderRisks } = outcome;
+  const overtakes = findOvertakes(listFirstDeliveries([...history.messages.values()], outcome));
+  return countOrder(
+    [...new Set([...orderRisks.values()].flat())],
+    overtakes.flatMap(({ earlier }) => chooseCause(orderRisks.get(earlier.body) ?? []) ?? []),
+  );
 }
 
 function checkMessage(message: MessageHistory, outcome: Outcome): readonly string[] {
@@ -51,9 +50,9 @@ function checkMessage(message: MessageHistory, outcome: Outcome): readonly strin
     "was lost": deliveries.length === 0 && !mayBeLost,
     "was duplicated": deliveries.length > 1 + countPermittedRepeats(message, outcome),
     "was replayed after its receipt": replays.some((replay) => hadReceipt(replay, outcome)),
-    // The retry of a crashed send can be parked after the promotion has read the receipts.
+    // The retry of each crashed send can be parked after the promotion has read the receipts.
     "was released after its receipt":
-      crashes === 0 && releases.some((release) => hadReceipt(release, outcome)),
+      releases.filter((release) => hadReceipt(release, outcome)).length > crashes,
     "got no timely receipt": deliveries.some((delivery) => lacksReceipt(delivery, outcome)),
     "was delivered at a demoted broker": deliveries.some(
       ({ demotedForMs = 0 }) => demotedForMs > clientDelayMs,
@@ -146,9 +145,9 @@ interface Overtake {
 
 function findOvertakes(turns: readonly Turn[]): readonly Overtake[] {
   return [...groupBy(turns, ({ sequence }) => sequence).values()].flatMap((sequence) =>
-    sequence.flatMap((later, at) => {
-      const earlier = sequence[at - 1];
-      return earlier && earlier.index > later.index ? [{ earlier, later }] : [];
+    sequence.flatMap((earlier, at) => {
+      const later = sequence.slice(at + 1).find(({ index }) => index < earlier.index);
+      return later ? [{ earlier, later }] : [];
     }),
   );
 }

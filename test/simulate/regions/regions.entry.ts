@@ -1,7 +1,14 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
+import {
+  addOrderCounts,
+  findExceededCeilings,
+  type OrderCounts,
+} from "../../support/histories/order-counts.ts";
 import { parseWholeNumber } from "../../support/histories/whole-number.ts";
 import { runInWorkers } from "../../support/histories/workers.ts";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
+import { orderCeilings } from "./order-ceilings.ts";
 import { type RegionRun, runRegionScenario } from "./scenario.ts";
 
 const help = `npm run --silent simulate:regions -- [--runs N] [--seed S] [--workers W]
@@ -9,7 +16,8 @@ npm run --silent simulate:regions -- --seed S --trace BODY[,BODY]
 
 Loses the regions of simulated networks with standbys, for good or for a while, and checks the
 invariants in test/simulate/regions/invariants.ts. Prints each violation as it is found, and then
-a JSON report. Exits with code 1 if there was a violation.
+a JSON report, whose "order" counts risks and actual reorderings by cause. Exits with code 1 if
+there was a violation, or a count is above its ceiling in test/simulate/regions/order-ceilings.ts.
 
   --runs N      number of runs (default: 300)
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
@@ -22,8 +30,10 @@ const warn = (text: string): void => void process.stderr.write(`${text}\n`);
 
 async function runAll(runs: number, seed: number, workers: number): Promise<void> {
   const counts: Record<string, number> = {};
-  const broken: Omit<RegionRun, "counts">[] = [];
-  function add({ counts: added, ...run }: RegionRun): void {
+  const broken: Omit<RegionRun, "counts" | "order">[] = [];
+  let order: OrderCounts = {};
+  function add({ counts: added, order: addedOrder, ...run }: RegionRun): void {
+    order = addOrderCounts(order, addedOrder);
     for (const [name, count] of Object.entries(added)) counts[name] = (counts[name] ?? 0) + count;
     if (run.violations.length === 0) return;
     const violations = run.violations.slice(0, 3);
@@ -32,12 +42,15 @@ async function runAll(runs: number, seed: number, workers: number): Promise<void
   }
   const entry = new URL("./share.entry.ts", import.meta.url);
   await runInWorkers(entry, { runs, seed, workers }, add, warn);
-  print(JSON.stringify({ seed, runs, counts, broken }, null, 2));
-  process.exitCode = broken.length > 0 ? 1 : 0;
+  const aboveCeiling = findExceededCeilings(order, runs, orderCeilings);
+  print(JSON.stringify({ seed, runs, counts, order, broken, aboveCeiling }, null, 2));
+  process.exitCode = broken.length + aboveCeiling.length > 0 ? 1 : 0;
 }
 
 async function traceMessages(seed: number, bodies: readonly string[]): Promise<void> {
-  print((await runRegionScenario(seed, { bodies, print })).violations.join("\n"));
+  print(
+    (await runRegionScenario(seed, drawDepthLag(seed), { bodies, print })).violations.join("\n"),
+  );
 }
 
 try {

@@ -1,13 +1,16 @@
 import { brokerId } from "../../../core/ids.ts";
 import { findPromotionBetween } from "../../../core/link/promotion.ts";
+import type { OrderCounts } from "../../support/histories/order-counts.ts";
 import { createPicks, type Picks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
+import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import { Livelock } from "../../support/simulator/network.ts";
 import { decide, readPromotions } from "../../support/simulator/promotions.ts";
 import { crashAtCall } from "../../support/simulator/standby.ts";
 import type { History } from "./history.ts";
-import { countReportedOvertakes, findViolations } from "./invariants.ts";
-import { watchFifoQueue } from "./views.ts";
+import { countOvertakes, findViolations } from "./invariants.ts";
+import { watchOrderRisks } from "./order-risks.ts";
+import { logFifoRouting } from "./views.ts";
 import { createWorld, queues, type World } from "./world.ts";
 
 const second = 1_000;
@@ -18,6 +21,8 @@ export interface RegionRun {
   readonly violations: readonly string[];
   /** How often each situation occurred. */
   readonly counts: Readonly<Record<string, number>>;
+  /** The permitted reorderings, by cause. */
+  readonly order: OrderCounts;
 }
 
 /** Prints a run's incidents, and the journey of the messages with these bodies. */
@@ -38,13 +43,18 @@ interface Scene {
  * Loses regions at random moments while messages flow and consumers move. One region is down at a
  * time, and only the last outage can be permanent.
  */
-export async function runRegionScenario(seed: number, trace?: Trace): Promise<RegionRun> {
+export async function runRegionScenario(
+  seed: number,
+  lag: DepthLag = {},
+  trace?: Trace,
+): Promise<RegionRun> {
   const picks = createPicks(createSeededRandom(seed));
-  const world = await createWorld(picks);
+  const world = await createWorld(picks, lag);
   const { net, history, outages } = world;
   const log = (line: string) => trace?.print(`${new Date(net.now()).toISOString()} ${line}`);
   if (trace) history.follow(trace.bodies, log);
-  const orderRisks = watchFifoQueue(net, log);
+  if (trace) logFifoRouting(net, log);
+  const orderRisks = watchOrderRisks(world, log);
   const counts: Record<string, number> = {};
   const scene: Scene = {
     world,
@@ -60,20 +70,16 @@ export async function runRegionScenario(seed: number, trace?: Trace): Promise<Re
     lost = await runIncidents(scene);
   } catch (error) {
     if (!(error instanceof Livelock)) throw error;
-    return { seed, violations: [`livelock: ${error.message}`], counts };
+    return { seed, violations: [`livelock: ${error.message}`], counts, order: {} };
   }
 
   const wasForced = counts.promotion !== undefined;
   const outcome = { history, lost, outages, wasForced, orderRisks };
-  if (orderRisks.length > 0) scene.note("order at risk");
   return {
     seed,
     violations: [...scene.violations, ...findViolations(outcome)],
-    counts: {
-      ...counts,
-      ...countMessages(history),
-      "overtakes after a reported risk": countReportedOvertakes(outcome),
-    },
+    counts: { ...counts, ...countMessages(history) },
+    order: countOvertakes(outcome),
   };
 }
 

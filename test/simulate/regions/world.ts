@@ -1,4 +1,5 @@
 import type { Picks } from "../../support/histories/picks.ts";
+import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
 import { chooseDefaultOptions } from "../../support/simulator/fifo-order.ts";
 import { simulate } from "../../support/simulator/network.ts";
@@ -18,7 +19,7 @@ const layouts: readonly Readonly<Record<string, string>>[] = [
 export type World = Awaited<ReturnType<typeof createWorld>>;
 
 /** A network in which every broker has a standby, with its producers, consumers and outages. */
-export async function createWorld(picks: Picks) {
+export async function createWorld(picks: Picks, lag: DepthLag) {
   const { pick, upTo, chance } = picks;
   const standbys = pick("layout", layouts);
   const mode = pick("mode", ["async", "sync"] as const);
@@ -34,7 +35,11 @@ export async function createWorld(picks: Picks) {
       }
     },
   );
-  const net = await simulate(configure(standbys, mode), { disturbance, maxStepsAtOnce: 1_000 });
+  const net = await simulate(configure(standbys, mode), {
+    ...lag,
+    disturbance,
+    maxStepsAtOnce: 1_000,
+  });
   const history = recordHistory(net);
   const clients: SimulatedClient[] = [];
   const consumers: { readonly client: SimulatedClient; readonly queue: string }[] = [];
