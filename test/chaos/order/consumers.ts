@@ -1,12 +1,13 @@
 import type { Message } from "../../../core/message/message.ts";
-import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
-import { home } from "./setup.ts";
+import type { ConsumerBehaviour, SimulatedClient } from "../../support/simulator/client.ts";
+import { followHome } from "./home.ts";
 import { minute, second, type World } from "./world.ts";
 
 interface Consumer {
   /** Whose deliveries must be in order: a queue's consumers together, or one subscription's. */
   readonly reader: string;
-  readonly client: SimulatedClient;
+  /** Its connection to the broker whose queue it polls. */
+  client: SimulatedClient;
   state: "running" | "stalled" | "gone";
   /** Takes effect in the next handler, which leaves its message in flight. */
   fate?: "stalled" | "gone" | undefined;
@@ -15,10 +16,16 @@ interface Consumer {
 interface Subscription {
   readonly reader: string;
   readonly at: string;
+  /** The broker's feed serves it, instead of an SNS subscription. */
+  readonly isFed: boolean;
 }
 
+/** Matches every message. SNS cannot evaluate it, so dispatch sends to the subscriber. */
+const feedSelector = "missing IS NULL OR missing + 1 > 2";
+
 /** Starts, closes, stalls and kills the consumers of a queue, or a topic's durable subscribers. */
-export function createConsumers({ net, setup, picks, history, note }: World) {
+export function createConsumers(world: World) {
+  const { net, setup, picks, history, note } = world;
   const { pick, chance, upTo } = picks;
   const consumers: Consumer[] = [];
   const subscriptions: Subscription[] = [];
@@ -48,19 +55,53 @@ export function createConsumers({ net, setup, picks, history, note }: World) {
     return "done";
   }
 
-  async function connect(reader: string, at: string, options: ConsumerOptions): Promise<void> {
-    const consumer: Consumer = { reader, client: net.connect(at), state: "running" };
+  function addConsumer(reader: string, region: string, client: SimulatedClient) {
+    const consumer: Consumer = { reader, client, state: "running" };
     consumers.push(consumer);
-    note("consumer starts", `${consumer.client.connection} at ${at} for ${reader}`);
-    await consumer.client.consume(setup.destination, options, {
+    note("consumer starts", `${client.connection} in ${region} for ${reader}`);
+    const behaviour = {
       acks: true,
       delayMs: pick("pace", [0, 0, 200, 3 * second]),
       handle: async (message) => handle(consumer, message),
-    });
+    } satisfies ConsumerBehaviour;
+    return { consumer, behaviour };
   }
 
-  function resubscribe({ reader, at }: Subscription): Promise<void> {
-    return connect(reader, at, { durable: { clientID: reader, subscriptionName: "orders" } });
+  /**
+   * It polls the queue at the current home, while it can reach that region. An exclusive consumer
+   * only polls less often than this, so overlapping consumers cover it.
+   */
+  async function startQueueConsumer(): Promise<void> {
+    const region = pick("consumer region", setup.ids);
+    const findHome = followHome(world, region);
+    const { consumer, behaviour } = addConsumer(
+      setup.destination,
+      region,
+      net.connect(await findHome()),
+    );
+    const consume = () =>
+      consumer.client.consume(setup.destination, {}, { ...behaviour, mayReceive });
+
+    async function mayReceive(): Promise<boolean> {
+      const at = await findHome();
+      if (at === consumer.client.broker) return net.reaches(region, at);
+      note("consumer follows the home", `${consumer.client.connection} to ${at}`);
+      await consumer.client.close();
+      consumer.client = net.connect(at);
+      await consume();
+      return false;
+    }
+    await consume();
+  }
+
+  async function resubscribe({ reader, at, isFed }: Subscription): Promise<void> {
+    const { consumer, behaviour } = addConsumer(reader, at, net.connect(at));
+    const durable = { clientID: reader, subscriptionName: "orders" };
+    await consumer.client.consume(
+      setup.destination,
+      { durable, ...(isFed && { selector: feedSelector }) },
+      behaviour,
+    );
   }
 
   /** Lists the subscriptions that have no subscriber. */
@@ -70,7 +111,7 @@ export function createConsumers({ net, setup, picks, history, note }: World) {
   }
 
   async function start(): Promise<void> {
-    if (setup.subject === "queue") return connect(setup.destination, home, {});
+    if (setup.subject === "queue") return startQueueConsumer();
     const subscription = pick("returning subscriber", listOffline());
     if (subscription) await resubscribe(subscription);
   }
@@ -99,7 +140,11 @@ export function createConsumers({ net, setup, picks, history, note }: World) {
     async begin(): Promise<void> {
       if (setup.subject === "topic")
         for (let left = upTo("subscriptions", 3); left > 0; left -= 1)
-          subscriptions.push({ reader: `subscriber${left}`, at: pick("subscriber at", setup.ids) });
+          subscriptions.push({
+            reader: `subscriber${left}`,
+            at: pick("subscriber at", setup.ids),
+            isFed: chance("fed subscriber", 0.4),
+          });
       else if (chance("first consumer", 0.8)) await start();
       for (const subscription of subscriptions) await resubscribe(subscription);
     },

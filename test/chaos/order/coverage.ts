@@ -38,7 +38,7 @@ const faults: Readonly<Record<string, readonly string[]>> = {
   "peer hangs": ["send"],
   "peer loses-response": ["send"],
   "target denies": ["link", "undelivered"],
-  accepted: ["link", "undelivered", "set-aside"],
+  accepted: ["link", "undelivered"],
   lost: ["event"],
   repeated: ["event"],
   late: ["event"],
@@ -69,8 +69,15 @@ const situations: readonly string[] = [
 ];
 
 const situationsBySubject: Readonly<Record<Subject, readonly string[]>> = {
-  queue: ["target denies × queue"],
-  topic: ["target denies × topic"],
+  queue: [
+    "target denies × queue",
+    "standby is promoted",
+    "promotion is reversed",
+    "promotion ends",
+    "move is cancelled",
+    "consumer follows the home",
+  ],
+  topic: ["target denies × topic", "target denies × own-queue", "accepted × set-aside"],
 };
 
 /** `counts` has keys of the form `subject: situation`. */

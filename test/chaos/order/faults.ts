@@ -3,13 +3,12 @@ import { mapSelected } from "../../../core/delivery/map-selected.ts";
 import type { SendRequest, SendResult } from "../../../core/ports/send.ts";
 import type { Target } from "../../../core/routing/plan.ts";
 import { createFaultInjector, type FaultInjector } from "../../support/histories/fault-injector.ts";
-import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { findBodies } from "../cells.ts";
 import type { Ledger } from "../ledger.ts";
-import { createNetworkFaults } from "../network/faults.ts";
+import { createNetworkFaults, type NetworkFaults } from "../network/faults.ts";
 
-/** The kinds of target that deny a broker's sends, as `broker target`. */
-export type Refusals = Set<`${string} ${Target["to"]}`>;
+/** A broker, and the kind of target that denies its sends. */
+export type Refusal = `${string} ${Target["to"]}`;
 
 /** One event in this many is lost, one is repeated and one is late. */
 const eventRarity = 12;
@@ -38,9 +37,9 @@ export function createInjector(draw: (stream: string) => number, calmness: numbe
 export function createOrderFaults(
   injector: FaultInjector,
   ledger: Ledger,
-  refusals: Refusals,
+  refusals: Set<Refusal>,
   now: () => number,
-): Disturbance {
+): NetworkFaults {
   const faults = createNetworkFaults(injector, ledger, now);
   return {
     ...faults,
@@ -58,7 +57,7 @@ export function createOrderFaults(
 
 function withRefusals<P extends DrainPorts>(
   ports: P,
-  refusals: Refusals,
+  refusals: Set<Refusal>,
   injector: FaultInjector,
 ): P {
   function selectAllowed(request: SendRequest): SendRequest | undefined {

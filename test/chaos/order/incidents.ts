@@ -1,10 +1,11 @@
+import type { Refusal } from "./faults.ts";
 import { minute, type World } from "./world.ts";
 
 /** Repairs what an incident broke. */
 type Repair = () => Promise<void> | void;
 type Link = readonly [from: string, to: string];
 
-/** Each kind of incident starts on a link, or at the broker that sends over it. */
+/** Each kind of incident starts on a link, or at a broker at one of its ends. */
 const incidents = {
   "link is cut": ({ net }, [from, to]) => {
     net.cut(from, to);
@@ -22,25 +23,29 @@ const incidents = {
     await net.command(from, `to-${to}`, "stop");
     return () => net.command(from, `to-${to}`, "start");
   },
-  "region is isolated": ({ net }, [at]) => {
+  "region is isolated": ({ net, picks }, link) => {
+    const at = picks.pick("end", link);
     net.cut(at);
     return () => net.heal(at);
   },
-  "functions stall": ({ net }, [at]) => {
+  "functions stall": ({ net, picks }, link) => {
+    const at = picks.pick("end", link);
     net.stall(at);
     return () => net.resume(at);
   },
-  "target refuses": ({ setup, picks, refusals }, [at]) => {
-    const target = picks.pick("refusing target", [
-      setup.subject,
-      setup.subject,
-      "link",
-      "undelivered",
-    ] as const);
-    refusals.add(`${at} ${target}`);
-    return () => void refusals.delete(`${at} ${target}`);
+  "link refuses": ({ picks, refusals }, [from]) =>
+    refuse(refusals, `${from} ${picks.pick("refused lane", ["link", "undelivered"] as const)}`),
+  "target refuses": ({ setup, picks, refusals }, [, to]) => {
+    const targets =
+      setup.subject === "queue" ? (["queue"] as const) : (["topic", "own-queue"] as const);
+    return refuse(refusals, `${to} ${picks.pick("refusing target", targets)}`);
   },
 } satisfies Record<string, (world: World, link: Link) => Repair | Promise<Repair>>;
+
+function refuse(refusals: Set<Refusal>, refusal: Refusal): Repair {
+  refusals.add(refusal);
+  return () => void refusals.delete(refusal);
+}
 
 type IncidentKind = keyof typeof incidents;
 export const incidentKinds = Object.keys(incidents) as IncidentKind[];
@@ -59,7 +64,22 @@ const longOutageMs = 10 * minute;
 export function createIncidents(world: World) {
   const { net, setup, picks, note } = world;
   const active: Incident[] = [];
+  // A run that repeats one or two kinds gets further into their recovery than one that has all.
+  const favourites = [
+    picks.pick("favourite", incidentKinds),
+    picks.pick("favourite", incidentKinds),
+  ];
+  const kinds = picks.chance("all kinds", 0.4) ? incidentKinds : favourites;
   let revision = 0;
+
+  /** Prefers the links that have carried messages. */
+  function pickLink(): Link {
+    const used = setup.links.filter(([from, to]) => net.crossings(from, to) > 0);
+    return picks.pick(
+      "link",
+      used.length > 0 && picks.chance("used link", 0.8) ? used : setup.links,
+    );
+  }
 
   async function end({ kind, link, startedAt, repair }: Incident): Promise<void> {
     const isLong = net.now() - startedAt > longOutageMs;
@@ -69,7 +89,7 @@ export function createIncidents(world: World) {
 
   return {
     async startOne(): Promise<void> {
-      const [kind, link] = [picks.pick("incident", incidentKinds), picks.pick("link", setup.links)];
+      const [kind, link] = [picks.pick("incident", kinds), pickLink()];
       note(kind, link.join(" "));
       active.push({ kind, link, startedAt: net.now(), repair: await incidents[kind](world, link) });
     },

@@ -1,4 +1,3 @@
-import type { FaultInjector } from "../../support/histories/fault-injector.ts";
 import { createPicks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -7,10 +6,12 @@ import { createLedger, type Ledger } from "../ledger.ts";
 import { listQueuedBodies } from "../network/final-state.ts";
 import { withTracing } from "../network/trace.ts";
 import { createConsumers } from "./consumers.ts";
-import { createInjector, createOrderFaults, type Refusals } from "./faults.ts";
+import { createInjector, createOrderFaults, type Refusal } from "./faults.ts";
 import { createHistory } from "./history.ts";
 import { createIncidents } from "./incidents.ts";
 import { createProducers } from "./producers.ts";
+import { permitRetriesAfterMoves } from "./promotion-windows.ts";
+import { createPromotions } from "./promotions.ts";
 import { drawSetup, getSubject, type Subject } from "./setup.ts";
 import { minute, second, type World } from "./world.ts";
 
@@ -55,11 +56,12 @@ export async function runOrderScenario(
   const setup = drawSetup(subject, picks);
   const injector = createInjector(draw, picks.pick("calmness", [1, 3, 10]));
   const ledger = createLedger();
-  const refusals: Refusals = new Set();
+  const refusals = new Set<Refusal>();
 
   const clock = { now: () => 0 };
   const now = (): number => clock.now();
-  const faults = createOrderFaults(injector, ledger, refusals, now);
+  const injected = createOrderFaults(injector, ledger, refusals, now);
+  const faults = setup.standby ? permitRetriesAfterMoves(injected, ledger) : injected;
   const lag = drawDepthLag(seed);
   const net = await simulate(setup.configure(0), {
     disturbance: trace ? withTracing(faults, now, trace) : faults,
@@ -76,16 +78,25 @@ export async function runOrderScenario(
   }
   note(`${setup.ids.length} brokers`, `${setup.topology} ${setup.cell}`);
   if (lag.depthLagMs) note("counts lag", JSON.stringify(lag));
-  const world: World = { net, setup, picks, history: createHistory(ledger), refusals, note };
-  const violations = await runAndCheck(world, injector, ledger);
+  const world: World = {
+    net,
+    setup,
+    picks,
+    injector,
+    faults,
+    history: createHistory(ledger),
+    refusals,
+    note,
+  };
+  const violations = await runAndCheck(world, ledger);
   const counts = Object.fromEntries([...situations, ...injector.faultCounts]);
   return { subject, seed, violations, counts };
 }
 
-async function runAndCheck(world: World, injector: FaultInjector, ledger: Ledger) {
+async function runAndCheck(world: World, ledger: Ledger) {
   const { net, history } = world;
   try {
-    await runTraffic(world, injector);
+    await runTraffic(world);
     const deadline = net.now() + recoveryMs;
     while (net.now() < deadline && listQueuedBodies(net).length > 0) await net.run(minute);
   } catch (error) {
@@ -106,22 +117,26 @@ async function runAndCheck(world: World, injector: FaultInjector, ledger: Ledger
 }
 
 /** Producers keep sending before, during and after the faults. */
-async function runTraffic(world: World, injector: FaultInjector): Promise<void> {
-  const { net, picks, note } = world;
+async function runTraffic(world: World): Promise<void> {
+  const { net, picks, injector, faults, note } = world;
   const consumers = createConsumers(world);
   const incidents = createIncidents(world);
+  const promotions = createPromotions(world);
   const sendBurst = createProducers(world);
   async function sendBursts(count: number): Promise<void> {
     for (let left = count; left > 0; left -= 1) {
       await sendBurst(consumers.listReaders());
       await net.run(picks.pick("wait", waitsMs));
+      await promotions.noteOutcomes();
     }
   }
 
   await consumers.begin();
   await net.run(2 * minute);
+  await sendBursts(2);
   injector.begin();
   for (let left = 4 + picks.upTo("steps", 8); left > 0; left -= 1) {
+    if (picks.chance("promotion", 0.3)) await promotions.request();
     const action = picks.pick("action", actions);
     if (action === "incident") await incidents.startOne();
     else if (action === "repair") await incidents.endOne();
@@ -134,6 +149,8 @@ async function runTraffic(world: World, injector: FaultInjector): Promise<void> 
   await sendBursts(picks.upTo("bursts after the repair", 4));
   note("faults end");
   injector.end();
+  // Only standard queues have dead letters here, such as the one for a standby's pending copies.
+  faults.redrive(net.cloud.queues);
   await consumers.recover();
-  await sendBursts(2);
+  await sendBursts(1);
 }

@@ -24,6 +24,8 @@ export interface Setup {
   readonly ids: readonly string[];
   /** Every connector, as its sending and receiving broker. */
   readonly links: readonly (readonly [from: string, to: string])[];
+  /** The standby of the home. */
+  readonly standby: string | undefined;
   /** Each revision differs in a setting that has no effect on the destination. */
   configure(revision: number): NetworkInput;
 }
@@ -37,36 +39,39 @@ export function drawSetup(subject: Subject, { pick, chance }: Picks): Setup {
     const [first = "", second = ""] = edge.split(" <-> ");
     return [[first, second] as const, [second, first] as const];
   });
-  const enableAudit = chance("audit", 0.6);
-  const policy = { destination, enableAudit };
+  const neighbours = links.flatMap(([from, to]) => (from === home ? to : []));
+  const standby =
+    subject === "queue" && chance("has a standby", 0.5) ? pick("standby", neighbours) : undefined;
+  // A standby needs the audit.
+  const enableAudit = standby !== undefined || chance("audit", 0.5);
+  const mode = pick("standby mode", ["async", "sync"] as const);
+  const isMutual = chance("mutual standbys", 0.5);
+  const replayWhenNoConsumers = chance("replay", 0.3);
+  // The default is an hour, which no outage of a run lasts.
+  const peerLease = pick("peer lease", [180, 3_600]);
 
-  function configure(revision: number): NetworkInput {
-    const broker = {
-      [`${subject}s`]: [name],
-      destinationPolicies: [policy],
-      catchUpRate: 2_500 + revision,
+  function getPolicy(at: string) {
+    const policy = { destination, enableAudit };
+    if (subject === "topic") return policy;
+    const partner = at === home ? standby : at === standby && isMutual && home;
+    return {
+      ...policy,
+      home,
+      replayWhenNoConsumers,
+      ...(partner && { standby: { broker: partner, mode } }),
     };
-    const brokers = Object.fromEntries(ids.map((id) => [id, broker]));
-    const connectors = subject === "queue" ? routeToHome(links, destination) : {};
-    return networkOf(topology, { networkTTL: ids.length - 1 }, { brokers, connectors });
   }
 
-  const cell: Cell = `fifo-${subject}.${enableAudit ? "audited" : "unaudited"}`;
-  return { subject, destination, cell, topology, ids, links, configure };
-}
+  function configure(revision: number): NetworkInput {
+    const shared = { [`${subject}s`]: [name], peerLease, catchUpRate: 2_500 + revision };
+    const brokers = Object.fromEntries(
+      ids.map((id) => [id, { ...shared, destinationPolicies: [getPolicy(id)] }]),
+    );
+    return networkOf(topology, { networkTTL: ids.length - 1 }, { brokers });
+  }
 
-/** Gives each broker one shortest route to the home, and excludes the queue from all other links. */
-function routeToHome(links: Setup["links"], queue: string) {
-  const nextHops = new Map([[home, home]]);
-  for (const reached of nextHops.keys())
-    for (const [from, to] of links)
-      if (to === reached && !nextHops.has(from)) nextHops.set(from, to);
-  return Object.fromEntries(
-    links.map(([from, to]) => [
-      `${from} ${to}`,
-      nextHops.get(from) === to
-        ? { staticallyIncludedDestinations: [queue] }
-        : { excludedDestinations: [queue] },
-    ]),
-  );
+  // The ledger knows that a takeover can bring consumers to a queue from which a drain has sent.
+  const path = standby ? "takeover" : subject;
+  const cell: Cell = `fifo-${path}.${enableAudit ? "audited" : "unaudited"}`;
+  return { subject, destination, cell, topology, ids, links, standby, configure };
 }

@@ -1,6 +1,8 @@
+import type { FaultInjector } from "../../support/histories/fault-injector.ts";
 import type { Picks } from "../../support/histories/picks.ts";
 import type { SimulatedNetwork } from "../../support/simulator/network.ts";
-import type { Refusals } from "./faults.ts";
+import type { NetworkFaults } from "../network/faults.ts";
+import type { Refusal } from "./faults.ts";
 import type { History } from "./history.ts";
 import type { Setup } from "./setup.ts";
 
@@ -12,8 +14,10 @@ export interface World {
   readonly net: SimulatedNetwork;
   readonly setup: Setup;
   readonly picks: Picks;
+  readonly injector: FaultInjector;
+  readonly faults: NetworkFaults;
   readonly history: History;
-  readonly refusals: Refusals;
+  readonly refusals: Set<Refusal>;
   /** Counts a situation, and adds it to the trace. */
   note(situation: string, detail?: string): void;
 }
