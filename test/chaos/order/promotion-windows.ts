@@ -34,8 +34,7 @@ export function permitRetriesAfterMoves<D extends Disturbance>(
       async function sendBatch(requests: readonly SendRequest[]): Promise<readonly SendResult[]> {
         const results = await ports.targets.sendBatch(requests);
         for (const [index, request] of requests.entries())
-          if (results[index]?.status !== "rejected")
-            recordSend(request, ports.identity.self);
+          if (results[index]?.status !== "rejected") recordSend(request, ports.identity.self);
         return results;
       }
       return disturbance.invocation({ ...ports, targets: { sendBatch } }, work, context);
