@@ -6,6 +6,7 @@ import {
 import { assumptions } from "./assumptions.ts";
 import type { Arrival } from "./aws/cloud.ts";
 import type { Figure } from "./figures.ts";
+import { modelHome } from "./home.ts";
 import { eu, inboundUrls, type ModelNetwork, runOnModelNetwork, us } from "./network.ts";
 import {
   createBodies,
@@ -27,6 +28,7 @@ export const scenarios = {
     runOnModelNetwork((network) => publishFifoGroup(network, size / 2), {
       configuration: topicNetwork,
     }),
+  home: (size) => modelHome(size / 2),
   shared: (size) =>
     runOnModelNetwork((network) => shareQueue(network, 20 * size), { batchSize: 1 }),
   backlogged: (size) =>
