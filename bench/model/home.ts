@@ -71,7 +71,7 @@ function sendGroup(
     return counted;
   };
   return withConnection(cloud, consumer, async (receiver) => {
-    await receiver.consume(queue, ({ text = "" }) => {
+    await receiver.consume(queue, ({ text }) => {
       handled.push({ queueName: queue, body: text, at: Date.now() });
     });
     await receiver.ready();

@@ -1,5 +1,6 @@
 import pLimit from "p-limit";
 import { sha256 } from "../../aws/crypto/keys.ts";
+import { findHomedQueue } from "../../core/config/homes.ts";
 import { type Destination, toDestination } from "../../core/destination/destination.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import { decodeConsumed } from "../../core/message/decode/decode.ts";
@@ -165,6 +166,8 @@ export function startConsumer(
       flow,
       waitTimeSeconds,
       maxExtensionMs,
+      // The home can be in another region, where each delete would cost a long round trip.
+      overlapsDeletes: source.parts.some((part) => findHomedQueue(context.config, part)),
       signal: stopping.signal,
       handle: (record) => handleRecord(source, record),
       beforeReceive: standby && (() => waitWhileFenced(source)),

@@ -29,6 +29,8 @@ export interface PollOptions extends ReceiverOptions, InFlightOptions {
   readonly prefetchSize?: number | undefined;
   /** Takes the place of `prefetchSize`. */
   readonly flow?: FlowControl | undefined;
+  /** Starts a group's next handler without waiting for SQS to delete the previous message. */
+  readonly overlapsDeletes?: boolean;
   /** Never rejects. */
   readonly handle: (record: TransportRecord) => Promise<Outcome>;
   /** Awaited before each receive, so it can suspend polling. Never rejects. */
@@ -47,7 +49,8 @@ export interface PollOptions extends ReceiverOptions, InFlightOptions {
  * group from one receive. The loop polls whenever a slot is free.
  *
  * Crash window: a slot stays taken until its message is deleted, even if the next one has already
- * been received. A crash therefore repeats at most one handler per slot.
+ * been received. A crash therefore repeats at most one handler per slot. With
+ * `overlapsDeletes`, it can repeat all the messages of a slot.
  */
 export async function pollQueue(options: PollOptions): Promise<void> {
   const { concurrency, signal, flow } = options;
@@ -145,45 +148,52 @@ function isStandard({ record }: InFlightMessage): boolean {
   return record.group === undefined;
 }
 
-/** Handles messages in order. After one that is not deleted, the rest return to the queue. */
+/**
+ * Handles messages in order. After one that is not deleted, the rest return to the queue. A delete
+ * that fails after the next handler has started only repeats a message that was handled.
+ */
 async function processGroup(
   group: readonly InFlightMessage[],
   options: PollOptions,
   onDeleting: () => void,
 ): Promise<void> {
-  for (const [index, message] of group.entries()) {
-    if (await processMessage(message, options, onDeleting)) continue;
-    await Promise.all(group.slice(index + 1).map((next) => returnUnhandled(next, options)));
-    return;
+  const waiting = [...group];
+  const deletes: Promise<void>[] = [];
+  let hasFailedDelete = false;
+  while (!hasFailedDelete) {
+    const message = waiting.shift();
+    if (!message || !(await handleMessage(message, options))) break;
+    const deleted = deleteMessage(message, options).then((isDeleted) => {
+      hasFailedDelete ||= !isDeleted;
+    });
+    onDeleting();
+    deletes.push(deleted);
+    if (!options.overlapsDeletes) await deleted;
   }
+  await Promise.all([...deletes, ...waiting.map((next) => returnUnhandled(next, options))]);
 }
 
-/** Returns whether the message was handled and deleted. */
-async function processMessage(
-  message: InFlightMessage,
-  options: PollOptions,
-  onDeleting: () => void,
-): Promise<boolean> {
-  const { sharedLimit, signal, handle, onDeleted, onDeleteFailed } = options;
+/** Returns whether the handler acknowledged the message. Otherwise it returns to the queue. */
+async function handleMessage(message: InFlightMessage, options: PollOptions): Promise<boolean> {
+  const { sharedLimit, signal, handle } = options;
   // While the message waited for a slot, the consumer may have closed, or the visibility timeout
   // may have ended and let another consumer receive it.
   const run = (): Promise<Outcome | "unhandled"> =>
     signal.aborted || !message.isHidden ? Promise.resolve("unhandled") : handle(message.record);
   const outcome = await (sharedLimit ? sharedLimit(run) : run());
-  if (outcome === "acknowledge") {
-    const deleted = message.acknowledge();
-    onDeleting();
-    if (await deleted) {
-      onDeleted?.(message.record);
-      return true;
-    }
-    await onDeleteFailed?.(message.record);
-    return false;
-  }
+  if (outcome === "acknowledge") return true;
   if (outcome === "unhandled") await returnUnhandled(message, options);
   else if (outcome === "retry") message.abandon();
   else await message.release(outcome.later);
   return false;
+}
+
+/** Returns whether SQS deleted the message. */
+async function deleteMessage(message: InFlightMessage, options: PollOptions): Promise<boolean> {
+  const isDeleted = await message.acknowledge();
+  if (isDeleted) options.onDeleted?.(message.record);
+  else await options.onDeleteFailed?.(message.record);
+  return isDeleted;
 }
 
 async function returnUnhandled(message: InFlightMessage, options: PollOptions): Promise<void> {
