@@ -5,6 +5,7 @@ import { parseHandlerFlag } from "../../../cli/local-handlers.ts";
 import { createHandlerHost } from "../../../local/handlers/host.ts";
 import { checkHandlers } from "../../../local/handlers/options.ts";
 import { invokeWithTimeout } from "../../../local/lambda/invocation.ts";
+import { synthesise } from "../../../local/synthesise.ts";
 import { aNetwork, parseValidNetwork } from "../../core/config/parse.ts";
 import { scratchFolder } from "../../support/scratch-folder.ts";
 
@@ -23,6 +24,18 @@ test.for([
   [{ timeout: 3 }, "timeout"],
 ] as const)("rejects the option %j", ([change, says]) => {
   expect(() => checkHandlers([{ ...valid, ...change }], network)).toThrow(says);
+});
+
+test("rejects a handler outside its queue's home", () => {
+  const destination = "orders.fifo";
+  const broker = { queues: [destination], destinationPolicies: [{ destination, home: "eu" }] };
+  const homed = parseValidNetwork({
+    network: "shop",
+    brokers: { us: { region: "us-east-1", ...broker }, eu: { region: "eu-west-1", ...broker } },
+    links: ["us <-> eu"],
+  });
+  const handlers = checkHandlers([{ ...valid, destination }], homed);
+  expect(() => synthesise(homed, {}, 1, handlers)).toThrow("move it to broker eu");
 });
 
 test.for([
