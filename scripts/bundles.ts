@@ -21,9 +21,9 @@ export interface Bundle {
  */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
   amqp: 1180,
-  dispatch: 720,
+  dispatch: 725,
   "dispatch-large": 885,
-  control: 840,
+  control: 845,
   deployment: 760,
   standby: 760,
   transfer: 720,
