@@ -71,6 +71,7 @@ describe("deployment handler", () => {
     expect((await stateStore.read("broker", "", "broker"))?.value).toEqual({
       config,
       version: 42,
+      countSettleMs: 2_000,
       features: ["scheduled", "deduplication", "largeMessages", "deleteDestination"],
       keys: [keys[0]?.publicKey],
       peerKeys: {},
