@@ -46,7 +46,8 @@ function findDisagreement(
   if (home === queue.home) return undefined;
   return (
     `every broker that declares ${key} must name the same home, but ${broker.id} names ` +
-    `${home ?? "none"}; set "home": "${queue.home}" in its most specific policy for that queue`
+    `${home ?? "none"}; set "home": "${queue.home}" in the most specific policy for that ` +
+    `queue in \`brokers.${broker.id}.destinationPolicies\``
   );
 }
 

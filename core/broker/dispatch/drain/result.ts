@@ -6,7 +6,7 @@ import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 import type { RerouteResult } from "./types.ts";
 
 /** These waits end without a change that would make control start another drain. */
-const retriedReasons: readonly Reason[] = ["group-unavailable", "behind-parked", "not-ready"];
+const retriedReasons: readonly Reason[] = ["group-unavailable", "behind-parked", "home-moving"];
 
 export function toRerouteResult(
   record: BacklogRecord,

@@ -75,7 +75,7 @@ function planLinkSend({ view, blockers, rateLimitedUntil }: HomeContext, link: L
   const [candidate] = candidates;
   // Only the view tells whether the link is stopped, and control updates it after the record.
   if (!view.home || candidate?.to !== "link" || candidate.link !== link)
-    return { action: "retry", reason: "not-ready", destination };
+    return { action: "retry", reason: "home-moving", destination };
   const wait = planWaitForLink(candidate, destination, blockers);
   if (wait) return wait;
   const until = rateLimitedUntil.get(link);

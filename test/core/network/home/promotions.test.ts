@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { type Disturbance, noDisturbance } from "../../../support/simulator/disturbance.ts";
 import { bodies } from "../../../support/simulator/network.ts";
 import { decide, readPromotions } from "../../../support/simulator/promotions.ts";
 import { interceptCalls } from "../../../support/simulator/standby.ts";
@@ -45,6 +46,19 @@ describe("a planned promotion", () => {
     net.sendInOrder("b", queue, ["b-0"]);
     await net.run(second);
     expect(peek(net, "b")).toEqual(["b-0"]);
+  });
+
+  it("resumes soon at the old home, although its view follows the decision late", async () => {
+    const getEventOutcome: Disturbance["getEventOutcome"] = (_, { event }) =>
+      event.event === "promotion" ? "comes late" : "arrives";
+    const disturbance = { ...noDisturbance, getEventOutcome };
+    const net = await startScene({ hasStandby: true, disturbance });
+    await decide(net, "a", "b", planned);
+    await net.run(minute);
+    net.sendInOrder("a", queue, ["a-0"]);
+    while ((await readPromotions(net, "a")).length === 0) await net.run(second);
+    await net.run(55 * second);
+    expect(peek(net, "b")).toEqual(["a-0"]);
   });
 
   it("is cancelled if no consumer empties the old home, and changes nothing", async () => {
