@@ -1,4 +1,4 @@
-import { findMissedTargets } from "./missed.ts";
+import { findMissed } from "./missed.ts";
 import { help, type Options, readOptions, UsageError } from "./options.ts";
 import { report } from "./report.ts";
 import { run } from "./run.ts";
@@ -19,6 +19,6 @@ function readOptionsOrExit(args: readonly string[]): Options {
 const options = readOptionsOrExit(process.argv.slice(2));
 const results = await run(options, (line) => console.error(line));
 console.log(options.json ? JSON.stringify(results, null, 2) : report(results));
-const missed = options.assert ? findMissedTargets(results) : [];
+const missed = options.assert ? findMissed(results, "floor") : [];
 for (const line of missed) console.error(`limit missed: ${line}`);
 if (missed.length > 0) process.exitCode = 1;

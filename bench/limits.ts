@@ -1,81 +1,98 @@
-/** Performance targets. Tests enforce the call counts. Only `--assert` enforces the timings. */
+export interface Limit {
+  /** The result that we aim for. The report lists each missed goal. Never lower it. */
+  readonly goal: number;
+  /** The worst result that `--assert` accepts. A commit that relaxes it must say why. */
+  readonly floor: number;
+}
+
+/** Tests enforce the floors of the call counts. Only `--assert` enforces those of the timings. */
 export const limits = {
   /** SQS calls per message: a receive, send and delete per ten, plus slack for a partial batch. */
-  sqsOfQueueHop: 0.31,
-  sqsOfFurtherTarget: 0.1,
+  sqsOfQueueHop: { goal: 0.31, floor: 0.31 },
+  sqsOfFurtherTarget: { goal: 0.1, floor: 0.1 },
   /** Excludes the deliveries to subscribers. */
-  sqsOfTopicHop: 0.21,
+  sqsOfTopicHop: { goal: 0.21, floor: 0.21 },
   /** One claim per message, and one settle per batch. */
-  auditWrites: 1.1,
+  auditWrites: { goal: 1.1, floor: 1.1 },
+  /** A composite destination claims its copy too. */
+  compositeWrites: { goal: 2.1, floor: 2.1 },
   /** A producer's message that goes over a link needs no settle. */
-  linkSendWrites: 1,
+  linkSendWrites: { goal: 1, floor: 1 },
   /** US dollars for a million queue messages over one link, everything included. */
-  unbatchedLinkDollars: 8.7,
+  unbatchedLinkDollars: { goal: 8.7, floor: 8.7 },
   /** For 50 single sends a second. */
-  batchWindowDollars: 4,
-  directLinkDollars: 1.5,
-  auditedLinkDollars: 2.15,
-  unauditedLinkDollars: 1,
+  batchWindowDollars: { goal: 4, floor: 4 },
+  directLinkDollars: { goal: 1.5, floor: 1.5 },
+  auditedLinkDollars: { goal: 2.15, floor: 2.15 },
+  unauditedLinkDollars: { goal: 1, floor: 1 },
   /** US dollars that an `async` standby adds to a million messages, at 100 a second. */
-  standbySinglyDollars: 1.2,
-  standbyBatchedDollars: 0.3,
+  standbySinglyDollars: { goal: 1.2, floor: 1.2 },
+  standbyBatchedDollars: { goal: 0.3, floor: 0.3 },
   /** The p99 of the time from a send until the standby has the copy. */
-  copyLagMs: 1_000,
-  replayedPerSecond: 2_000,
+  copyLagMs: { goal: 1_000, floor: 1_000 },
+  replayedPerSecond: { goal: 2_000, floor: 2_000 },
   /** How much consumed messages in the journal may add to a promotion's duration and reads. */
-  journalSizeRatio: 1.1,
+  journalSizeRatio: { goal: 1.1, floor: 1.1 },
+  /** Modelled messages a second. */
+  catchUpPerSecond: { goal: 2_000, floor: 2_000 },
+  fifoGroupPerSecond: { goal: 35, floor: 35 },
+  busyQueuePerSecond: { goal: 10_000, floor: 10_000 },
   /** One backlog counter update per batch. */
-  backlogWrites: 0.1,
+  backlogWrites: { goal: 0.1, floor: 0.1 },
   /** One load-balancing counter update per batch. */
-  shareWrites: 0.1,
-  /** Control's calls per destination must not grow between these two network sizes. */
-  fewDestinations: 20,
-  manyDestinations: 2_000,
+  shareWrites: { goal: 0.1, floor: 0.1 },
   /** DynamoDB calls per idle destination and minute, in steady state at the larger size. */
-  upkeepCalls: 2,
+  upkeepCalls: { goal: 2, floor: 2 },
   /** All calls for the first consumer of a new queue, in a mesh of five brokers. */
-  firstConsumerCalls: 150,
+  firstConsumerCalls: { goal: 150, floor: 150 },
   /** Minimum throughput relative to the bare SDK loop. */
-  throughputRatio: 0.85,
+  throughputRatio: { goal: 0.85, floor: 0.85 },
+  unauditedLinkRatio: { goal: 0.85, floor: 0.75 },
   /** Minimum throughput of the client relative to a hand-batched SDK loop, and to sqs-consumer. */
-  clientToSdkLoop: 0.9,
-  clientToSqsConsumer: 1,
+  clientToSdkLoop: { goal: 0.9, floor: 0.9 },
+  clientToSqsConsumer: { goal: 1, floor: 1 },
+  /** The same on loopback, where CPU is the limit. */
+  loopbackSend: { goal: 0.9, floor: 0.7 },
+  loopbackConsumeTen: { goal: 0.9, floor: 0.85 },
+  loopbackConsumeMany: { goal: 0.9, floor: 0.7 },
+  loopbackConsumeAndReadIds: { goal: 0.9, floor: 0.55 },
+  loopbackConsumeManyToSqsConsumer: { goal: 1, floor: 0.8 },
   /** Minimum throughput through the AMQP gateway relative to the client, at 15 ms per call. */
-  gatewayToClient: 0.8,
+  gatewayToClient: { goal: 0.8, floor: 0.8 },
   /** The gateway's resident memory with 1,000 idle connections. */
-  gatewayIdleMegabytes: 300,
+  gatewayIdleMegabytes: { goal: 300, floor: 300 },
   /** AWS calls for a send on a connection of its own: the send, plus slack for periodic reads. */
-  gatewayCallsPerUnpooledSend: 1.05,
+  gatewayCallsPerUnpooledSend: { goal: 1.05, floor: 1.05 },
   /** To subscribe to a topic that the gateway already receives. */
-  gatewayAttachMs: 1_000,
+  gatewayAttachMs: { goal: 1_000, floor: 1_000 },
   /** From the end of a gateway with `--id` and `--topic` until a connection with subscribers sends. */
-  gatewayResumeSeconds: 30,
+  gatewayResumeSeconds: { goal: 30, floor: 30 },
   /** The peak resident memory of a client that sends a body of 100 MB. */
-  largeSendMegabytes: 300,
+  largeSendMegabytes: { goal: 300, floor: 300 },
   /** How long a message may wait for the next consumer, after one with a selector has closed. */
-  unreadMessageSeconds: 10,
+  unreadMessageSeconds: { goal: 10, floor: 10 },
   /** The slowest reply on a shared reply queue. This is Camel's default timeout. */
-  selectedReplySeconds: 20,
+  selectedReplySeconds: { goal: 20, floor: 20 },
   /** Maximum slowdown of a local queue's median latency while a peer hangs. */
-  healthyQueueRatio: 1.2,
-  catchUpSeconds: 10,
+  healthyQueueRatio: { goal: 1.2, floor: 1.2 },
+  catchUpSeconds: { goal: 10, floor: 10 },
   /** Maximum growth of the client's memory during `npm run soak`. */
-  soakMemoryRatio: 1.05,
-} as const;
+  soakMemoryRatio: { goal: 1.05, floor: 1.05 },
+} as const satisfies Record<string, Limit>;
 
-/**
- * Regression floors for the cases in which CPU is the limit. They are not targets: each is a
- * measured ratio, less a margin for noise. `--assert` enforces the floor in place of the target,
- * which most of these cases miss. The report prints both.
- */
-export const regressionFloors = {
-  /** The target is `throughputRatio`. */
-  unauditedLink: 0.75,
-  /** The client on loopback. The target is `clientToSdkLoop`. */
-  send: 0.7,
-  consumeTen: 0.85,
-  consumeMany: 0.7,
-  consumeAndReadIds: 0.55,
-  /** The client on loopback. The target is `clientToSqsConsumer`. */
-  consumeManyToSqsConsumer: 0.8,
-} as const;
+/** The goal for each handler's minified size in KB. The build enforces `bundleLimitsKb`. */
+export const bundleGoalsKb: Readonly<Record<string, number>> = {
+  amqp: 1_000,
+  dispatch: 650,
+  control: 750,
+  deployment: 620,
+  transfer: 700,
+};
+
+/** Control's calls per destination must not grow between these two network sizes. */
+export const fewDestinations = 20;
+export const manyDestinations = 2_000;
+
+export function addLimits(a: Limit, b: Limit): Limit {
+  return { goal: a.goal + b.goal, floor: a.floor + b.floor };
+}

@@ -1,107 +1,107 @@
+import { bundleLimitsKb } from "../scripts/bundles.ts";
 import { describeScenario } from "./client/comparison.ts";
-import { limits } from "./limits.ts";
-import { listMissedFigures } from "./model/figures.ts";
+import { bundleGoalsKb, type Limit, limits, manyDestinations } from "./limits.ts";
+import { listMissedFigures, type Measure } from "./model/figures.ts";
 import type { BenchResults } from "./run.ts";
-import { getThroughputFloor } from "./throughput/routes.ts";
+import { getThroughputLimit } from "./throughput/routes.ts";
 
-/** Describes each measured figure that misses its regression floor, or else its target. */
-export function findMissedTargets({
-  calls,
-  cost = [],
-  control,
-  throughput,
-  client = [],
-  gateway = [],
-  subscribers = [],
-  large = [],
-  replies = [],
-  outage,
-  model = [],
-  standby,
-}: BenchResults): readonly string[] {
+/** Describes each result of a run that misses its floor, or its goal. */
+export function findMissed(results: BenchResults, level: keyof Limit): readonly string[] {
+  const lists = [
+    listCalls,
+    listControlCalls,
+    listRatios,
+    listCosts,
+    listOutage,
+    listBundles,
+    listFigures,
+  ];
+  return lists.flatMap((list) => listMissedFigures(list(results), level));
+}
+
+function listCalls({ calls }: BenchResults): Measure[] {
+  return (calls?.paths ?? []).flatMap(
+    ({ path, callsPerMessage, writesPerMessage, auditReads, atMost }) => [
+      capped(`${path}: SQS calls per message`, callsPerMessage.sqs, atMost?.sqs),
+      capped(`${path}: DynamoDB writes per message`, writesPerMessage, atMost?.writes),
+      capped(`${path}: reads of the audit`, auditReads, 0),
+    ],
+  );
+}
+
+function listControlCalls({ control = [] }: BenchResults): Measure[] {
+  const growth = [...Map.groupBy(control, ({ what }) => what)].map(([what, counted]) => {
+    const [few, many = 0] = counted.map(({ callsPerDestination }) => callsPerDestination.sum);
+    return capped(
+      `${what}: calls of control for each of ${manyDestinations} destinations`,
+      many,
+      few,
+    );
+  });
+  const totals = control.flatMap(({ what, callsPerDestination: { dynamodb, sum }, atMost }) => [
+    capped(`${what}: DynamoDB calls of control`, dynamodb, atMost?.dynamodb),
+    capped(`${what}: calls of control`, sum, atMost?.sum),
+  ]);
+  return [...growth, ...totals];
+}
+
+function listRatios({ throughput = [], client = [] }: BenchResults): Measure[] {
   return [
-    ...(calls?.paths ?? []).flatMap(
-      ({ path, callsPerMessage, writesPerMessage, auditReads, atMost }) => [
-        ...(atMost
-          ? exceeded(`${path}: SQS calls per message`, callsPerMessage.sqs, atMost.sqs)
-          : []),
-        ...(atMost
-          ? exceeded(`${path}: DynamoDB writes per message`, writesPerMessage, atMost.writes)
-          : []),
-        ...exceeded(`${path}: reads of the audit`, auditReads, 0),
-      ],
-    ),
-    ...[...Map.groupBy(control ?? [], ({ what }) => what)].flatMap(([what, counted]) => {
-      const [few, many] = counted.map(({ callsPerDestination }) => callsPerDestination.sum);
-      if (few === undefined || many === undefined) return [];
-      return exceeded(
-        `${what}: calls of control for each of ${limits.manyDestinations} destinations`,
-        many,
-        few,
-      );
-    }),
-    ...(control ?? []).flatMap(({ what, callsPerDestination: { dynamodb, sum }, atMost = {} }) => [
-      ...exceeded(`${what}: DynamoDB calls of control`, dynamodb, atMost.dynamodb ?? Infinity),
-      ...exceeded(`${what}: calls of control`, sum, atMost.sum ?? Infinity),
-    ]),
-    ...(throughput ?? []).flatMap(({ way, mode, ratio }) =>
-      fellShort(
-        `${way}, ${mode}: messages a second, as a share of the bare loop's`,
-        ratio,
-        limits.throughputRatio,
-        getThroughputFloor({ way, mode }),
-      ),
-    ),
-    ...client.flatMap(({ peer, ratio, atLeast = 0, floor, ...scenario }) =>
-      fellShort(
-        `${describeScenario(scenario)}: the client's throughput relative to ${peer}`,
-        ratio,
-        atLeast,
-        floor,
-      ),
-    ),
-    ...[...cost, ...(standby?.costs ?? [])].flatMap(({ name, dollars, atMost = Infinity }) =>
-      exceeded(`${name}: dollars for a million messages`, dollars, atMost),
-    ),
-    ...listMissedFigures([...model, ...(standby?.figures ?? [])]),
-    ...listMissedFigures(gateway, "gateway"),
-    ...listMissedFigures(subscribers, "gateway"),
-    ...listMissedFigures([...large, ...replies], "measured"),
-    ...(outage
-      ? [
-          ...exceeded(
-            "p50 of a local queue while a peer hangs : undisturbed",
-            outage.healthyQueue.ratio,
-            limits.healthyQueueRatio,
-          ),
-          ...exceeded(
-            `seconds until ${outage.catchUp.messages} messages sent meanwhile have arrived`,
-            outage.catchUp.seconds,
-            limits.catchUpSeconds,
-          ),
-        ]
-      : []),
+    ...throughput.map(({ way, mode, ratio }) => ({
+      what: `${way}, ${mode}: messages a second, as a share of the bare loop's`,
+      value: ratio,
+      atLeast: getThroughputLimit({ mode }),
+    })),
+    ...client.map(({ peer, ratio, atLeast, ...scenario }) => ({
+      what: `${describeScenario(scenario)}: the client's throughput relative to ${peer}`,
+      value: ratio,
+      atLeast: atLeast ?? 0,
+    })),
   ];
 }
 
-function fellShort(
-  what: string,
-  figure: number,
-  target: number,
-  floor: number | undefined,
-): readonly string[] {
-  if (figure >= (floor ?? target)) return [];
-  const floorText = floor === undefined ? "" : `the regression floor is ${floor}, and `;
-  return [`${what}: ${formatFigure(figure)}, ${floorText}the target is at least ${target}`];
+function listCosts({ cost = [], standby }: BenchResults): Measure[] {
+  return [...cost, ...(standby?.costs ?? [])].map(({ name, dollars, atMost }) =>
+    capped(`${name}: dollars for a million messages`, dollars, atMost),
+  );
 }
 
-/** The tolerance absorbs floating-point error in the quotients. */
-function exceeded(what: string, figure: number, atMost: number): readonly string[] {
-  return figure <= atMost + 1e-6
-    ? []
-    : [`${what}: ${formatFigure(figure)}, the target is at most ${formatFigure(atMost)}`];
+function listOutage({ outage }: BenchResults): Measure[] {
+  if (!outage) return [];
+  const { healthyQueue, catchUp } = outage;
+  return [
+    capped(
+      "p50 of a local queue while a peer hangs : undisturbed",
+      healthyQueue.ratio,
+      limits.healthyQueueRatio,
+    ),
+    capped(
+      `seconds until ${catchUp.messages} messages sent meanwhile have arrived`,
+      catchUp.seconds,
+      limits.catchUpSeconds,
+    ),
+  ];
 }
 
-function formatFigure(figure: number): string {
-  return String(Number(figure.toFixed(3)));
+function listBundles({ bundles = [] }: BenchResults): Measure[] {
+  return bundles.map(({ handler, bytes }) => {
+    const floor = bundleLimitsKb[handler] ?? 0;
+    const goal = bundleGoalsKb[handler] ?? floor;
+    return capped(`${handler}: KB minified`, bytes / 1_000, { goal, floor });
+  });
+}
+
+function listFigures(results: BenchResults): Measure[] {
+  return [
+    results.model,
+    results.standby?.figures,
+    results.gateway,
+    results.subscribers,
+    results.large,
+    results.replies,
+  ].flatMap((figures) => figures ?? []);
+}
+
+function capped(what: string, value: number, atMost: Limit | number = Infinity): Measure {
+  return { what, value, atMost };
 }

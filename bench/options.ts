@@ -25,7 +25,7 @@ export interface Options {
   readonly messages: number;
   readonly only: readonly Part[];
   readonly json: boolean;
-  /** Exit with code 1 if a target is missed. */
+  /** Exit with code 1 if a floor is missed. */
   readonly assert: boolean;
 }
 
@@ -53,8 +53,7 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   --messages N   messages of each measurement, a multiple of ${batch} [1000]
   --only PART    only this part; may be repeated
   --json         one JSON document on stdout (npm run --silent leaves npm's own lines out)
-  --assert       exit with code 1 if a figure misses its regression floor or, without one, its
-                 target (use an idle machine)
+  --assert       exit with code 1 if a figure misses its floor (use an idle machine)
   --help         this text`;
 
 /** An invalid command line. */

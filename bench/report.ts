@@ -3,17 +3,24 @@ import { type ClientComparison, describeScenario } from "./client/comparison.ts"
 import { brokers, type ControlCalls } from "./control/count-control.ts";
 import type { LinkCost } from "./cost/measure-cost.ts";
 import type { SourceCpu } from "./cpu/measure-cpu.ts";
-import { limits } from "./limits.ts";
+import { fewDestinations, limits, manyDestinations } from "./limits.ts";
+import { findMissed } from "./missed.ts";
 import { toFigureRows } from "./model/figures.ts";
 import type { Outage } from "./outage/measure-outage.ts";
 import type { Rate } from "./rates/measure-rates.ts";
 import type { BenchResults } from "./run.ts";
 import type { StandbyCost } from "./standby/cost.ts";
 import type { Throughput } from "./throughput/measure-throughput.ts";
-import { getThroughputFloor } from "./throughput/routes.ts";
+import { getThroughputLimit } from "./throughput/routes.ts";
 
-/** Formats the results as one Markdown table per part. */
-export function report({
+/** Formats the results as one Markdown table per part, followed by the missed goals. */
+export function report(results: BenchResults): string {
+  const missed = findMissed(results, "goal").map((line) => `- ${line}`);
+  const summary = missed.length > 0 ? `Missed goals:\n${missed.join("\n")}` : "No goal is missed.";
+  return `${formatTables(results)}\n\n${summary}`;
+}
+
+function formatTables({
   machine,
   selectors,
   names,
@@ -65,11 +72,11 @@ export function report({
 
 function standbyCostReport(costs: readonly StandbyCost[]): string {
   return table([
-    ["dollars that a standby adds", ...Object.keys(costs[0]?.items ?? {}), "sum", "target"],
+    ["dollars that a standby adds", ...Object.keys(costs[0]?.items ?? {}), "sum", "goal"],
     ...costs.map(({ name, items, dollars, atMost }) => [
       name,
       ...[...Object.values(items), dollars].map((value) => value.toFixed(2)),
-      atMost?.toFixed(2) ?? "",
+      atMost?.goal.toFixed(2) ?? "",
     ]),
   ]);
 }
@@ -120,7 +127,7 @@ function costReport(costs: readonly LinkCost[]): string {
       ...costs.map(({ items }) => (items[item] ?? 0).toFixed(3)),
     ]),
     ["Sum", ...costs.map(({ dollars }) => dollars.toFixed(3))],
-    ["At most", ...costs.map(({ atMost }) => atMost?.toFixed(2) ?? "")],
+    ["At most", ...costs.map(({ atMost }) => atMost?.goal.toFixed(2) ?? "")],
     ["Median ms to the handler", ...costs.map(({ latencyMs }) => latencyMs.median.toFixed(0))],
     ["p99 ms", ...costs.map(({ latencyMs }) => latencyMs.p99.toFixed(0))],
   ]);
@@ -132,7 +139,7 @@ function limitsReport(paths: CallCounts["paths"]): string {
     ...paths.flatMap(
       ({ path, callsPerMessage: { sqs }, writesPerMessage, auditReads, atMost, leftOut }) => {
         if (!atMost) return [];
-        const figures = [sqs, atMost.sqs, writesPerMessage, atMost.writes].map((calls) =>
+        const figures = [sqs, atMost.sqs.goal, writesPerMessage, atMost.writes.goal].map((calls) =>
           calls.toFixed(3),
         );
         return [[path, ...figures, String(auditReads), String(leftOut.viewReads)]];
@@ -166,7 +173,7 @@ function controlReport(counted: readonly ControlCalls[]): string {
     "read units",
     "write units",
   ];
-  return `${table([head, ...rows])}\n\nTargets: no more at ${limits.manyDestinations} than at ${limits.fewDestinations}, ${limits.firstConsumerCalls} calls for one more queue, and ${limits.upkeepCalls} DynamoDB calls for steady upkeep at ${limits.manyDestinations}. All brokers' control together, in a mesh; the event source's receive and delete count, a query counts by the megabyte.`;
+  return `${table([head, ...rows])}\n\nGoals: no more at ${manyDestinations} than at ${fewDestinations}, ${limits.firstConsumerCalls.goal} calls for one more queue, and ${limits.upkeepCalls.goal} DynamoDB calls for steady upkeep at ${manyDestinations}. All brokers' control together, in a mesh; the event source's receive and delete count, a query counts by the megabyte.`;
 }
 
 function cpuReport(cpu: readonly SourceCpu[]): string {
@@ -191,31 +198,31 @@ function throughputReport(measured: readonly Throughput[]): string {
       ...[ratio, Math.min(...ratios), Math.max(...ratios), cpuRatio].map((value) =>
         value.toFixed(2),
       ),
-      limits.throughputRatio.toFixed(2),
-      getThroughputFloor({ way, mode })?.toFixed(2) ?? "",
+      getThroughputLimit({ mode }).goal.toFixed(2),
+      getThroughputLimit({ mode }).floor.toFixed(2),
     ],
   );
   const head = [`median of ${measured[0]?.rounds ?? 0} rounds`, "hops"];
   const figures = ["messages a second", "bare loop", "ratio", "lowest", "highest", "of CPU"];
-  return table([[...head, ...figures, "target", "regression floor"], ...rows]);
+  return table([[...head, ...figures, "goal", "floor"], ...rows]);
 }
 
 function clientReport(comparisons: readonly ClientComparison[]): string {
   const rows = comparisons.map(
-    ({ peer, perSecond, peerPerSecond, ratio, ratios, cpuRatio, atLeast, floor, ...scenario }) => [
+    ({ peer, perSecond, peerPerSecond, ratio, ratios, cpuRatio, atLeast, ...scenario }) => [
       describeScenario(scenario),
       peer,
       ...[perSecond, peerPerSecond].map((speed) => speed.toFixed(0)),
       ...[ratio, Math.min(...ratios), Math.max(...ratios), cpuRatio].map((value) =>
         value.toFixed(2),
       ),
-      atLeast?.toFixed(2) ?? "",
-      floor?.toFixed(2) ?? "",
+      atLeast?.goal.toFixed(2) ?? "",
+      atLeast?.floor.toFixed(2) ?? "",
     ],
   );
   const head = ["the client, median of the rounds", "peer"];
   const figures = ["messages a second", "the peer's", "ratio", "lowest", "highest", "of CPU"];
-  return table([[...head, ...figures, "target", "regression floor"], ...rows]);
+  return table([[...head, ...figures, "goal", "floor"], ...rows]);
 }
 
 function outageReport({ healthyQueue, catchUp }: Outage): string {
@@ -225,14 +232,14 @@ function outageReport({ healthyQueue, catchUp }: Outage): string {
       `p50 of a local queue's ${healthyQueue.messages} messages, median of ${healthyQueue.rounds} rounds`,
       ...[healthyQueue.undisturbedMs, healthyQueue.hangingMs].map((ms) => `${ms.toFixed(1)} ms`),
       healthyQueue.ratio.toFixed(2),
-      limits.healthyQueueRatio.toFixed(2),
+      limits.healthyQueueRatio.goal.toFixed(2),
     ],
     [
       `${catchUp.messages} messages sent meanwhile, from the breaker's closing until all have arrived`,
       "",
       `${catchUp.seconds.toFixed(1)} s`,
       "",
-      `${limits.catchUpSeconds} s`,
+      `${limits.catchUpSeconds.goal} s`,
     ],
   ]);
 }

@@ -11,7 +11,7 @@ import { measureReplies } from "./gateway/measure-replies.ts";
 import { measureSubscribers } from "./gateway/measure-subscribers.ts";
 import { startBenchNetwork } from "./harness/network.ts";
 import { measureLarge } from "./large/measure-large.ts";
-import { limits } from "./limits.ts";
+import { fewDestinations, manyDestinations } from "./limits.ts";
 import type { Figure } from "./model/figures.ts";
 import { measureModel } from "./model/measure-model.ts";
 import type { Options } from "./options.ts";
@@ -54,7 +54,7 @@ export async function run(
     ...(only.includes("selectors") && { selectors: measureSelectors(log) }),
     ...(only.includes("names") && { names: measureNames(log) }),
     ...(only.includes("control") && {
-      control: await countControl([limits.fewDestinations, limits.manyDestinations], log),
+      control: await countControl([fewDestinations, manyDestinations], log),
     }),
     ...(only.includes("cpu") && { cpu: await measureCpu(messages, log) }),
     ...(await measureOnEmulators({ messages, only }, log)),

@@ -9,7 +9,7 @@ import {
   sendFifoBatches,
   tenIds,
 } from "../harness/queues.ts";
-import { limits } from "../limits.ts";
+import { addLimits, type Limit, limits } from "../limits.ts";
 
 /** A route through one broker whose AWS calls the benchmark counts. */
 export interface Path {
@@ -26,7 +26,7 @@ export interface Path {
   /** SNS, not dispatch, moves the message between regions. */
   readonly carriedBySns?: true;
   /** Limits on SQS calls and DynamoDB writes per message. */
-  readonly atMost?: { readonly sqs: number; readonly writes: number };
+  readonly atMost?: { readonly sqs: Limit; readonly writes: Limit };
   send(world: BenchNetwork, messages: number): Promise<void>;
   ends(world: BenchNetwork): readonly QueueHandle[];
   /** Copies of each message that arrive. @default 1 */
@@ -37,8 +37,8 @@ const queueHop = { sqs: limits.sqsOfQueueHop, writes: limits.auditWrites };
 
 /** Dispatch claims each of a composite's two destinations, and settles them together. */
 const composite = {
-  sqs: limits.sqsOfQueueHop + limits.sqsOfFurtherTarget,
-  writes: limits.auditWrites + 1,
+  sqs: addLimits(limits.sqsOfQueueHop, limits.sqsOfFurtherTarget),
+  writes: limits.compositeWrites,
 };
 
 function ingress({ a }: BenchNetwork): QueueHandle {
@@ -87,8 +87,8 @@ export const paths: readonly Path[] = [
     broker: "a",
     begins: ingress,
     atMost: {
-      sqs: limits.sqsOfQueueHop + limits.sqsOfFurtherTarget,
-      writes: limits.auditWrites + limits.shareWrites,
+      sqs: addLimits(limits.sqsOfQueueHop, limits.sqsOfFurtherTarget),
+      writes: addLimits(limits.auditWrites, limits.shareWrites),
     },
     send: ({ a }, messages) => sendBatches(a.ingress, messages, "queue://shared"),
     ends: ({ a, b }) => [a.queue("shared"), b.queue("shared")],
@@ -99,7 +99,7 @@ export const paths: readonly Path[] = [
     to: "queue",
     broker: "a",
     begins: ingress,
-    atMost: { ...queueHop, writes: limits.auditWrites + limits.backlogWrites },
+    atMost: { ...queueHop, writes: addLimits(limits.auditWrites, limits.backlogWrites) },
     send: ({ a }, messages) => sendBatches(a.ingress, messages, "queue://idle"),
     ends: ({ a }) => [a.queue("idle")],
   },
@@ -166,7 +166,10 @@ export const paths: readonly Path[] = [
     begins: inbound,
     carriedBySns: true,
     // On this path, dispatch sends to the subscriber's queue itself.
-    atMost: { sqs: limits.sqsOfTopicHop + limits.sqsOfFurtherTarget, writes: limits.auditWrites },
+    atMost: {
+      sqs: addLimits(limits.sqsOfTopicHop, limits.sqsOfFurtherTarget),
+      writes: limits.auditWrites,
+    },
     send: ({ a }, messages) => publishBatches(a, "quotes", messages),
     ends: ({ clientQueue }) => [clientQueue],
   },

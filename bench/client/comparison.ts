@@ -1,6 +1,6 @@
 import { batch } from "../harness/queues.ts";
 import type { Time } from "../harness/time.ts";
-import { limits, regressionFloors } from "../limits.ts";
+import { type Limit, limits } from "../limits.ts";
 import { median } from "../median.ts";
 import type { ConsumerName } from "./consumers.ts";
 import type { SenderName } from "./senders.ts";
@@ -31,10 +31,8 @@ export interface ClientComparison extends Scenario {
   readonly ratios: readonly number[];
   /** The peer's CPU time divided by the client's. Neither includes the emulators. */
   readonly cpuRatio: number;
-  /** The target for `ratio`, if there is one. */
-  readonly atLeast?: number;
-  /** The regression floor that `--assert` enforces in place of the target, if there is one. */
-  readonly floor?: number;
+  /** The minimum `ratio`, if there is one. */
+  readonly atLeast?: Limit;
 }
 
 /** Compares each of the client's rounds with the same round of each peer. */
@@ -49,8 +47,7 @@ export function compareWithPeers(
     if (peer === "SpanMQ") return [];
     const divide = (field: keyof Time): number[] =>
       theirs.map((time, round) => time[field] / (ours[round]?.[field] ?? Number.NaN));
-    const atLeast = getTarget(peer);
-    const floor = atLeast === undefined ? undefined : getFloor(scenario, peer);
+    const atLeast = getLimit(scenario, peer);
     return {
       ...scenario,
       peer,
@@ -60,27 +57,24 @@ export function compareWithPeers(
       ratios: divide("seconds"),
       cpuRatio: median(divide("cpu")),
       ...(atLeast !== undefined && { atLeast }),
-      ...(floor !== undefined && { floor }),
     };
   });
 }
 
-function getTarget(peer: Peer): number | undefined {
-  if (peer === "SDK loop, overlapping deletes") return undefined;
-  return peer === "SDK loop" ? limits.clientToSdkLoop : limits.clientToSqsConsumer;
-}
-
-function getFloor(
+function getLimit(
   { operation, delayMs, concurrency, readsIds }: Scenario,
   peer: Peer,
-): number | undefined {
-  if (delayMs > 0) return undefined;
+): Limit | undefined {
+  if (peer === "SDK loop, overlapping deletes") return undefined;
   const isOneBatch = concurrency <= batch;
   if (peer !== "SDK loop")
-    return isOneBatch ? undefined : regressionFloors.consumeManyToSqsConsumer;
-  if (operation === "send") return regressionFloors.send;
-  if (readsIds) return regressionFloors.consumeAndReadIds;
-  return isOneBatch ? regressionFloors.consumeTen : regressionFloors.consumeMany;
+    return delayMs > 0 || isOneBatch
+      ? limits.clientToSqsConsumer
+      : limits.loopbackConsumeManyToSqsConsumer;
+  if (delayMs > 0) return limits.clientToSdkLoop;
+  if (operation === "send") return limits.loopbackSend;
+  if (readsIds) return limits.loopbackConsumeAndReadIds;
+  return isOneBatch ? limits.loopbackConsumeTen : limits.loopbackConsumeMany;
 }
 
 export function describeScenario({ operation, readsIds, concurrency, delayMs }: Scenario): string {

@@ -1,11 +1,11 @@
 import { noDisturbance } from "../../test/support/simulator/disturbance.ts";
 import { type SimulatedNetwork, simulate } from "../../test/support/simulator/network.ts";
 import { mesh, networkOf } from "../../test/support/simulator/topologies.ts";
-import { limits } from "../limits.ts";
+import { type Limit, limits, manyDestinations } from "../limits.ts";
 import { countedPorts } from "./counted-ports.ts";
 import { createTally, type Usage } from "./usage.ts";
 
-type Targets = Partial<Pick<Usage, "dynamodb" | "sum">>;
+type Targets = Partial<Record<"dynamodb" | "sum", Limit>>;
 
 /** AWS calls per destination, summed over the control functions of all brokers. */
 export interface ControlCalls {
@@ -128,7 +128,7 @@ function scenarios(destinations: number): readonly Scenario[] {
       of: steadyMinutes * destinations,
       warmUpMs: backOffMinutes * minute,
       // With few destinations, the fixed cost of ticks and probes dominates.
-      ...(destinations >= limits.manyDestinations && { atMost: { dynamodb: limits.upkeepCalls } }),
+      ...(destinations >= manyDestinations && { atMost: { dynamodb: limits.upkeepCalls } }),
       play: (net) => net.run(steadyMinutes * minute),
     },
     {

@@ -1,6 +1,7 @@
 import type { GetItemInput } from "@aws-sdk/client-dynamodb";
 import type { Connection } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import type { Limit } from "../limits.ts";
 import { median } from "../median.ts";
 import type { Call } from "../model/aws/call.ts";
 import type { ModelCloud } from "../model/aws/cloud.ts";
@@ -16,7 +17,7 @@ export interface LinkCost {
   readonly name: string;
   readonly items: Readonly<Record<string, number>>;
   readonly dollars: number;
-  readonly atMost?: number;
+  readonly atMost?: Limit;
   /** From the call of `send` until the consumer's handler starts. */
   readonly latencyMs: { readonly median: number; readonly p99: number };
 }

@@ -3,7 +3,7 @@ import { renderProject } from "../../cli/project-template.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { DeploymentSettings } from "../../core/config/deployment/schema.ts";
 import { batch } from "../harness/queues.ts";
-import { limits } from "../limits.ts";
+import { type Limit, limits } from "../limits.ts";
 
 type Policy = NonNullable<NetworkInput["brokers"][string]["destinationPolicies"]>[number];
 
@@ -17,7 +17,7 @@ export interface Variant {
   readonly deployment?: DeploymentSettings;
   /** Further keys for both brokers' destination policies. */
   readonly policy?: Partial<Policy>;
-  readonly atMost?: number;
+  readonly atMost?: Limit;
 }
 
 export const queue = "orders.new";

@@ -124,10 +124,10 @@ async function countUnpooledCalls({ applications, gateway, port }: Setup): Promi
   const before = await gateway.call("countAwsCalls");
   await applications.call("connectForEachSend", port, queueName, unpooledSends);
   return {
-    what: `AWS calls of ${unpooledSends} sends, each on a new connection`,
-    unit: "calls",
-    value: (await gateway.call("countAwsCalls")) - before,
-    atMost: Math.round(unpooledSends * limits.gatewayCallsPerUnpooledSend),
+    what: `AWS calls : sends, for ${unpooledSends} sends that each open a connection`,
+    unit: "times",
+    value: ((await gateway.call("countAwsCalls")) - before) / unpooledSends,
+    atMost: limits.gatewayCallsPerUnpooledSend,
   };
 }
 

@@ -1,10 +1,12 @@
-/** One result, with its target if it has one. */
+import type { Limit } from "../limits.ts";
+
+/** One result, with its limits. A plain number is both the goal and the floor. */
 export interface Figure {
   readonly what: string;
   readonly value: number;
   readonly unit: "messages/s" | "ms" | "s" | "calls" | "%" | "round trips" | "times" | "MB";
-  readonly atLeast?: number;
-  readonly atMost?: number;
+  readonly atLeast?: Limit | number;
+  readonly atMost?: Limit | number;
 }
 
 export function toFigureRows(
@@ -12,22 +14,42 @@ export function toFigureRows(
   heading = "modelled, not measured on AWS",
 ): string[][] {
   return [
-    [heading, "result", "target"],
-    ...figures.map((figure) => [figure.what, formatValue(figure), formatTarget(figure)]),
+    [heading, "result", "goal", "floor"],
+    ...figures.map((figure) => [
+      figure.what,
+      formatValue(figure),
+      formatRange(figure, "goal"),
+      formatRange(figure, "floor"),
+    ]),
   ];
 }
 
-export function listMissedFigures(figures: readonly Figure[], method = "modelled"): string[] {
-  return figures
-    .filter((figure) => !meetsTarget(figure))
-    .map(
-      (figure) =>
-        `${figure.what} (${method}): ${formatValue(figure)}, the target is ${formatTarget(figure)}`,
-    );
+/** A result whose description includes its unit. */
+export type Measure = Omit<Figure, "unit"> & Partial<Pick<Figure, "unit">>;
+
+/** Describes each result that misses its floor, or its goal. */
+export function listMissedFigures(
+  measures: readonly Measure[],
+  level: keyof Limit = "floor",
+): string[] {
+  return measures
+    .filter((measure) => !isInRange(measure, level))
+    .map((measure) => {
+      const result = `${round(measure.value)} ${measure.unit ?? ""}`.trimEnd();
+      return `${measure.what}: ${result}, the ${level} is ${formatRange(measure, level)}`;
+    });
 }
 
-function meetsTarget({ value, atLeast = 0, atMost = Number.POSITIVE_INFINITY }: Figure): boolean {
-  return value >= atLeast && value <= atMost;
+/** Absorbs floating-point error in quotients. */
+const tolerance = 1e-6;
+
+function isInRange(measure: Measure, level: keyof Limit): boolean {
+  const [min = 0, max = Number.POSITIVE_INFINITY] = getRange(measure, level);
+  return measure.value >= min && measure.value <= max + tolerance;
+}
+
+function getRange({ atLeast, atMost }: Measure, level: keyof Limit): (number | undefined)[] {
+  return [atLeast, atMost].map((limit) => (typeof limit === "object" ? limit[level] : limit));
 }
 
 function formatValue({ value, unit }: Figure): string {
@@ -35,7 +57,12 @@ function formatValue({ value, unit }: Figure): string {
   return `${Number(value.toFixed(value < 100 ? decimals : 0))} ${unit}`;
 }
 
-function formatTarget({ atLeast, atMost }: Figure): string {
-  if (atLeast === undefined) return atMost === undefined ? "" : `at most ${atMost}`;
-  return atMost === undefined ? `at least ${atLeast}` : `${atLeast} to ${atMost}`;
+function formatRange(measure: Measure, level: keyof Limit): string {
+  const [min, max] = getRange(measure, level);
+  if (min === undefined) return max === undefined ? "" : `at most ${round(max)}`;
+  return max === undefined ? `at least ${round(min)}` : `${round(min)} to ${round(max)}`;
+}
+
+function round(value: number): number {
+  return Number(value.toFixed(3));
 }

@@ -1,4 +1,5 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import { limits } from "../limits.ts";
 import { type Broker, withConnection } from "../standby/network.ts";
 import type { Arrival } from "./aws/cloud.ts";
 import type { Figure } from "./figures.ts";
@@ -29,7 +30,11 @@ export async function modelHome(count: number): Promise<Figure[]> {
     runOnModelNetwork((network) => sendGroup(network, placement, count), { configuration });
   const figures: Figure[] = [];
   for (const [subject, placement, target] of [
-    ["from the home to a remote consumer", { producer: "us", consumer: "eu" }, { atLeast: 35 }],
+    [
+      "from the home to a remote consumer",
+      { producer: "us", consumer: "eu" },
+      { atLeast: limits.fifoGroupPerSecond },
+    ],
     ["from a remote producer to the home", { producer: "eu", consumer: "us" }, {}],
     ["within the home", { producer: "us", consumer: "us" }, {}],
   ] as const) {

@@ -3,6 +3,7 @@ import {
   getDurableQueueName,
   getSubscriberQueueName,
 } from "../../core/destination/durable-queue.ts";
+import { limits } from "../limits.ts";
 import { assumptions } from "./assumptions.ts";
 import type { Arrival } from "./aws/cloud.ts";
 import type { Figure } from "./figures.ts";
@@ -79,7 +80,7 @@ async function drainBacklog(network: ModelNetwork, count: number): Promise<Figur
       what: "draining one backlog after an outage",
       value: getArrivalRate(listDrained()),
       unit: "messages/s",
-      atLeast: 2_000,
+      atLeast: limits.catchUpPerSecond,
     },
     {
       what: "p99 latency of live messages during the drain",
@@ -100,7 +101,7 @@ async function sendFifoGroup({ cloud }: ModelNetwork, count: number): Promise<Fi
       what: "one FIFO group over a link",
       value: getArrivalRate(arrivals),
       unit: "messages/s",
-      atLeast: 35,
+      atLeast: limits.fifoGroupPerSecond,
     },
   ];
 }
@@ -117,7 +118,7 @@ async function publishFifoGroup({ cloud }: ModelNetwork, count: number): Promise
       what: "one group of a FIFO topic over a link",
       value: getArrivalRate(arrivals),
       unit: "messages/s",
-      atLeast: 35,
+      atLeast: limits.fifoGroupPerSecond,
     },
   ];
 }
@@ -206,7 +207,7 @@ function describeSaturation(
       what: `${subject}, batches of one`,
       value: getArrivalRate(arrivals.slice(3 * tenth, -tenth)),
       unit: "messages/s",
-      atLeast: 10_000,
+      atLeast: limits.busyQueuePerSecond,
     },
     { what: `${subject}, throttled by DynamoDB`, value: throttled, unit: "calls" },
   ];

@@ -22,10 +22,10 @@ export function listFailures(result: SoakResult): string[] {
   if (completed < messages) failures.push(`${sent - completed} of ${sent} messages were lost`);
   if (corrupted > 0) failures.push(`${corrupted} deliveries had a wrong body`);
   const { ratio } = compareMemory(result);
-  if (messages >= minMessagesForMemory && ratio > limits.soakMemoryRatio)
+  if (messages >= minMessagesForMemory && ratio > limits.soakMemoryRatio.floor)
     failures.push(
       `the client's memory grew by a factor of ${ratio.toFixed(3)}, ` +
-        `the target is at most ${limits.soakMemoryRatio}`,
+        `the target is at most ${limits.soakMemoryRatio.floor}`,
     );
   return failures;
 }
@@ -35,7 +35,7 @@ export function formatResult(result: SoakResult): string {
   const { earlyBytes, lateBytes, ratio } = compareMemory(result);
   const target =
     messages >= minMessagesForMemory
-      ? `at most ${limits.soakMemoryRatio}`
+      ? `at most ${limits.soakMemoryRatio.floor}`
       : `not checked below ${minMessagesForMemory} messages`;
   const reported = Object.entries(problems).map(([code, count]) => `${count} ${code}`);
   return [

@@ -1,6 +1,6 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { sum } from "../cost/price-usage.ts";
-import { limits } from "../limits.ts";
+import { type Limit, limits } from "../limits.ts";
 import type { Unit, Usage } from "../model/aws/meter.ts";
 import { runOnModelNetwork } from "../model/network.ts";
 import { sleep } from "../model/virtual-time.ts";
@@ -13,7 +13,7 @@ export interface StandbyCost {
   readonly name: string;
   readonly items: Readonly<Record<string, number>>;
   readonly dollars: number;
-  readonly atMost?: number;
+  readonly atMost?: Limit;
 }
 
 interface Scenario extends Partial<Pick<Traffic, "perSecond" | "consumer" | "mayMerge">> {
@@ -21,7 +21,7 @@ interface Scenario extends Partial<Pick<Traffic, "perSecond" | "consumer" | "may
   readonly mode: Mode;
   readonly batchSize: number;
   readonly isFifo?: boolean;
-  readonly atMost?: number;
+  readonly atMost?: Limit;
 }
 
 const variants = [

@@ -1,6 +1,6 @@
 import type { BenchNetwork } from "../harness/network.ts";
 import type { QueueHandle } from "../harness/queues.ts";
-import { regressionFloors } from "../limits.ts";
+import { type Limit, limits } from "../limits.ts";
 
 /** A link or bridge whose throughput is measured. `hops` counts its queue-to-queue moves. */
 export interface Route {
@@ -50,8 +50,7 @@ export const routes: readonly Route[] = [
   },
 ];
 
-/** Returns the route's regression floor relative to the bare loop, if it has one. */
-export function getThroughputFloor({ way, mode }: Pick<Route, "way" | "mode">): number | undefined {
-  const isAudited = routes.some((route) => route.mode === mode && route.isAudited);
-  return way === "link" && !isAudited ? regressionFloors.unauditedLink : undefined;
+/** Returns the route's minimum throughput relative to the bare loop. */
+export function getThroughputLimit({ mode }: Pick<Route, "mode">): Limit {
+  return mode === "enableAudit: false" ? limits.unauditedLinkRatio : limits.throughputRatio;
 }

@@ -95,8 +95,8 @@ describe("npm run bench -- --json", () => {
     ({ path, sqs, writes }) => {
       const { callsPerMessage, writesPerMessage, messages, atMost, auditReads } = pathNamed(path);
       expect(messages).toBe(40);
-      expect(atMost?.sqs).toBeCloseTo(sqs);
-      expect(atMost?.writes).toBeCloseTo(writes);
+      expect(atMost?.sqs.floor).toBeCloseTo(sqs);
+      expect(atMost?.writes.floor).toBeCloseTo(writes);
       expect(callsPerMessage.sqs).toBeGreaterThan(0);
       expect(callsPerMessage.sqs).toBeLessThanOrEqual(sqs);
       expect(writesPerMessage).toBeCloseTo(writes);
