@@ -94,7 +94,14 @@ async function runProbes(sandbox: Sandbox, peer: Sandbox | undefined): Promise<b
 
 /** Runs the suite as a process group, so that no CDK process can deploy during the cleanup. */
 async function runSuite({ id, env, run, signal }: Sandbox, folder: string): Promise<boolean> {
-  const args = ["run", "--project", "e2e", "--reporter", "verbose", "test/e2e/deployed.test.ts"];
+  const args = [
+    "run",
+    "--project",
+    "e2e",
+    "--reporter",
+    "verbose",
+    "test/e2e/deployed.extended.test.ts",
+  ];
   const child = spawn("vitest", args, {
     cwd: repository,
     detached: true,

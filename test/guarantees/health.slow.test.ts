@@ -1,5 +1,5 @@
 // Breaks each dependency of a broker, a link and a deployed bridge in turn. The real functions,
-// admin API and stacks run on a virtual clock. health-variants.test.ts has each dependency's
+// admin API and stacks run on a virtual clock. health-variants.release.test.ts has each dependency's
 // further ways to fail.
 import { describe, expect, it } from "vitest";
 import { createFaultGauge } from "../../functions/telemetry/health.ts";

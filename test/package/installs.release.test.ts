@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { Project } from "./support/project.ts";
 import { createRelease, type Release } from "./support/release.ts";
 
-/** The first version of each later Node that `engines` allows. package.test.ts covers Node 20. */
+/** The first version of each later Node that `engines` allows. package.extended.test.ts covers Node 20. */
 const nodeVersions = ["21.7.0", "22.0.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
 
 const loadEntryPoints = `

@@ -35,7 +35,7 @@ interface FaultProfile {
 
 /**
  * Runs a contract suite with injected faults. Each call succeeds within the SDK's attempts, as the
- * contracts assume. Lost responses that duplicate a message are tested in adapters.test.ts.
+ * contracts assume. Lost responses that duplicate a message are tested in adapters.release.test.ts.
  */
 function runWithFaults(
   { under, never = [] }: FaultProfile,
@@ -120,7 +120,7 @@ runWithFaults(
   (layer) => fifoContract("SQS queues and SNS topics (on fauxqs)", useEmulatorWorlds(layer)),
 );
 
-// Throttling causes a retry, which turns "missing" into in doubt. See adapters.test.ts.
+// Throttling causes a retry, which turns "missing" into in doubt. See adapters.release.test.ts.
 runWithFaults({ under: [], never: ["empty-bodies", "fifo-delays"] }, (layer) =>
   senderContract("SQS and SNS targets", useEmulatorWorlds(layer)),
 );

@@ -1,4 +1,4 @@
-// The rest of health.test.ts's table: each dependency's further ways to fail, and brief failures.
+// The rest of health.slow.test.ts's table: each dependency's further ways to fail, and brief failures.
 import { describe, expect, it } from "vitest";
 import { dependencies } from "./health/dependencies.ts";
 import { expectReportedUntilRepaired } from "./health/lasting-fault.ts";

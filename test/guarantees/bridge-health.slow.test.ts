@@ -1,4 +1,4 @@
-// Breaks each dependency of the bridges that health.test.ts lacks: those without a broker, those
+// Breaks each dependency of the bridges that health.slow.test.ts lacks: those without a broker, those
 // that poll, and those whose source is a topic or is in another account.
 import { describe, expect, it } from "vitest";
 import type { Call } from "../support/virtual-aws/account.ts";

@@ -6,7 +6,7 @@ import { startMiniStackCloud } from "../support/e2e/cloud.ts";
 import { runCommand } from "../support/e2e/command.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 
-// deployed.test.ts covers the suite itself, so this test deploys nothing.
+// deployed.extended.test.ts covers the suite itself, so this test deploys nothing.
 test("e2e:aws needs confirmation, and deletes only the resources of its run", async (context) => {
   const prepared = await prepareMiniStack(process.env);
   if ("why" in prepared) return context.skip(prepared.why);
