@@ -7,7 +7,7 @@ import { sendToQueue } from "../aws/shared/send.ts";
 import type { Environment } from "../aws/shared/setup.ts";
 import { countUnfinished } from "../aws/sqs/health.ts";
 import { createRedeliveryScheduler } from "../aws/sqs/visibility.ts";
-import type { JournalSource } from "../core/broker/standby/append.ts";
+import type { JournalSource } from "../core/broker/standby/journal/append.ts";
 import type { Plan } from "../core/routing/plan.ts";
 import { type BrokerEnvironment, readDepthLagMs, readEnvironment } from "./environment/broker.ts";
 import { monitorBrokerFunction } from "./health/wiring.ts";

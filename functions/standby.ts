@@ -1,7 +1,7 @@
 import middy from "@middy/core";
 import type { Context, SQSBatchResponse, SQSEvent } from "aws-lambda";
 import { fromLambdaRecord } from "../aws/lambda/event-records.ts";
-import { appendRecords, type JournalSource } from "../core/broker/standby/append.ts";
+import { appendRecords, type JournalSource } from "../core/broker/standby/journal/append.ts";
 import { maintainStandby } from "../core/broker/standby/maintain.ts";
 import type { StandbyPorts } from "../core/broker/standby/ports.ts";
 import { runTask } from "../core/broker/standby/tasks.ts";

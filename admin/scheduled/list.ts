@@ -1,10 +1,10 @@
 import { checkInteger, toReceivedMessage } from "../../client/internal.ts";
+import { mapConcurrently } from "../../core/batches.ts";
 import {
   findScheduled,
   findScheduledMessage,
   type ScheduledRow,
 } from "../../core/broker/schedule/store.ts";
-import { mapConcurrently } from "../../core/broker/standby/batches.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
 import { toAdminMessage } from "../messages/decode.ts";
 import type { AdminBroker } from "../shared/broker.ts";

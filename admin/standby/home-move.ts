@@ -1,5 +1,5 @@
 import { SpanMqError } from "../../client/internal.ts";
-import { isRecoveringHome } from "../../core/broker/control/promotion/home-move.ts";
+import { isRecoveringHome } from "../../core/broker/standby/promotion/home-move.ts";
 import { toQueue } from "../../core/config/homes.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { describeMoveStage } from "../../core/explain/home.ts";

@@ -6,7 +6,7 @@ import {
   SpanMqError,
   toSubscriptionKey,
 } from "../../client/internal.ts";
-import { findOwnSubscription } from "../../core/broker/standby/own-subscriptions.ts";
+import { findOwnSubscription } from "../../core/broker/standby/jobs/own-subscriptions.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { findStandby } from "../../core/config/standby.ts";
 import {

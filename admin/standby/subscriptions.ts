@@ -1,12 +1,12 @@
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { SpanMqError, waitUntil } from "../../client/internal.ts";
+import { mapConcurrently } from "../../core/batches.ts";
 import { findSubscriptionBlockers } from "../../core/broker/control/clients/readiness.ts";
-import { mapConcurrently } from "../../core/broker/standby/batches.ts";
 import {
   createDeliveryTest,
   findOwnSubscription,
   type OwnSubscription,
-} from "../../core/broker/standby/own-subscriptions.ts";
+} from "../../core/broker/standby/jobs/own-subscriptions.ts";
 import { durableRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
 import { toDestination } from "../../core/destination/destination.ts";

@@ -16,7 +16,7 @@ export interface HomeState {
 
 /**
  * A planned promotion, or the end of a promotion, that waits until it can move homes in order. Both
- * brokers pause those queues meanwhile. core/broker/control/promotion/home-move.ts has the steps.
+ * brokers pause those queues meanwhile. core/broker/standby/promotion/home-move.ts has the steps.
  */
 export interface HomeMove {
   /** Takes effect when the move is complete. */

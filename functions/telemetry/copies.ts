@@ -1,5 +1,5 @@
 import { MetricUnit } from "@aws-lambda-powertools/metrics";
-import type { CopyMetrics } from "../../core/broker/dispatch/standby/ports.ts";
+import type { CopyMetrics } from "../../core/broker/standby/copies/ports.ts";
 import type { MetricSource } from "./broker.ts";
 import { createMetricWriter } from "./powertools.ts";
 

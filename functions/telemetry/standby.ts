@@ -1,4 +1,4 @@
-import type { AppendResult, JournalSource } from "../../core/broker/standby/append.ts";
+import type { AppendResult, JournalSource } from "../../core/broker/standby/journal/append.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import type { JobRecord } from "../../core/standby/jobs.ts";
 import { createLogger } from "./powertools.ts";

@@ -1,5 +1,5 @@
 import type { Context, SQSEvent, SQSRecord } from "aws-lambda";
-import type { JournalWritePorts } from "../../core/broker/dispatch/standby/ports.ts";
+import type { JournalWritePorts } from "../../core/broker/standby/copies/ports.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { unused } from "../aws/fixtures.ts";
 

@@ -11,6 +11,11 @@ import type {
 import type { ExistingTopics } from "../../ports/subscriptions.ts";
 import { isWaiting } from "../schedule/markers.ts";
 import { findScheduled } from "../schedule/store.ts";
+import {
+  arePendingCopiesSpare,
+  findStandbyRejection,
+  type StandbyGuardPorts,
+} from "../standby/guard.ts";
 import { readBrokerRecord } from "../state/rows.ts";
 import { listAdoptedNames } from "./dynamic-resources.ts";
 import {
@@ -27,11 +32,6 @@ import {
   listStackQueues,
   type StackQueues,
 } from "./stack-queues.ts";
-import {
-  arePendingCopiesSpare,
-  findStandbyRejection,
-  type StandbyGuardPorts,
-} from "./standby-guard.ts";
 
 export interface TeardownPorts extends ShutdownPorts, CountPorts {
   readonly inventory: ResourceInventory;

@@ -15,6 +15,7 @@ import type { StateStore } from "../../ports/state.ts";
 import { planUpgrade } from "../control/maintenance/upgrade.ts";
 import { brokerFeatures } from "../features.ts";
 import { findScheduled } from "../schedule/store.ts";
+import { findStandbyRejection, listProtected } from "../standby/guard.ts";
 import { updateBrokerRecord } from "../state/broker-record.ts";
 import { destinationRows, readBrokerRecord } from "../state/rows.ts";
 import { type BodyGuardPorts, findBodyRejection } from "./body-guard.ts";
@@ -24,7 +25,6 @@ import { findHomeRejection, type HomeGuardPorts } from "./home-guard.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
 import type { RunningLink } from "./running-links.ts";
 import { listOwnedQueues, listReplacedQueues } from "./stack-queues.ts";
-import { findStandbyRejection, listProtected } from "./standby-guard.ts";
 import { findUpdateBlockers, type UpdateBlockers } from "./teardown.ts";
 
 export interface UpdatePorts extends CountPorts, HomeGuardPorts, BodyGuardPorts, DirectRoutePorts {

@@ -1,3 +1,4 @@
+import { mapConcurrently } from "../../batches.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listPartners } from "../../config/journals.ts";
 import { toDestination } from "../../destination/destination.ts";
@@ -8,7 +9,6 @@ import type { Message } from "../../message/message.ts";
 import type { ScheduledRecord } from "../../model/scheduled.ts";
 import type { Cancellation, CancellationStore } from "../../ports/cancellations.ts";
 import { describeError } from "../health/faults.ts";
-import { mapConcurrently } from "../standby/batches.ts";
 
 /** Returns another broker's markers. Throws if that broker would ignore them. */
 export type OpenPartner = (config: BrokerConfig, broker: BrokerId) => Promise<CancellationStore>;

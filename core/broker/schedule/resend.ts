@@ -1,3 +1,4 @@
+import { toBatches } from "../../batches.ts";
 import { pairWithResults } from "../../delivery/pair-results.ts";
 import { toDestinationKey } from "../../destination/destination.ts";
 import { encodeBridged } from "../../message/encode/encode.ts";
@@ -7,7 +8,6 @@ import type { MessageSender, SendResult } from "../../ports/send.ts";
 import type { StateStore } from "../../ports/state.ts";
 import { describeError, reportFault } from "../health/faults.ts";
 import type { BrokerIdentity } from "../identity.ts";
-import { toBatches } from "../standby/batches.ts";
 import { loadScheduled, type ScheduledRow } from "./store.ts";
 
 export interface ResendPorts {

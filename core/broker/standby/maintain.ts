@@ -4,12 +4,12 @@ import type { Stored } from "../../ports/state.ts";
 import { isRunning, type JobRecord } from "../../standby/jobs.ts";
 import { reportFault } from "../health/faults.ts";
 import { jobRows, leaseRows } from "../state/rows.ts";
-import { reviewRefused } from "./admission.ts";
-import { foldJournal } from "./fold.ts";
-import { scheduleLateReplays } from "./late-replays.ts";
+import { scheduleLateReplays } from "./jobs/late-replays.ts";
+import { findCurrentJob, replayLateCopies } from "./jobs/promote.ts";
+import { reviewRefused } from "./journal/admission.ts";
+import { foldJournal } from "./journal/fold.ts";
+import { refreshSummary } from "./journal/summary.ts";
 import type { StandbyContext, StandbyPorts } from "./ports.ts";
-import { findCurrentJob, replayLateCopies } from "./promote.ts";
-import { refreshSummary } from "./summary.ts";
 import { getJobLease, loadContext, resumeJob } from "./tasks.ts";
 
 /** A running job writes its row about every second. */

@@ -13,12 +13,12 @@ import { describeError, reportFault } from "../health/faults.ts";
 import { getLocalAddresses } from "../local-addresses.ts";
 import { ConflictError } from "../state/conflict.ts";
 import { jobRows, readBrokerRecord } from "../state/rows.ts";
-import { Job } from "./job.ts";
-import { runLateReplay, scheduleLateReplays } from "./late-replays.ts";
+import { Job } from "./jobs/job.ts";
+import { runLateReplay, scheduleLateReplays } from "./jobs/late-replays.ts";
+import { advancePromotion } from "./jobs/promote.ts";
+import { advanceReplay, findReplayRefusal } from "./jobs/replay.ts";
 import { withLease } from "./lease.ts";
 import type { StandbyContext, StandbyPorts } from "./ports.ts";
-import { advancePromotion } from "./promote.ts";
-import { advanceReplay, findReplayRefusal } from "./replay-job.ts";
 
 /** A task starts a job, or runs its next step. */
 const taskSchema = z.union([

@@ -7,11 +7,11 @@ import { type DrainReport, drainQueue } from "../../../core/broker/dispatch/drai
 import { dispatchBatch } from "../../../core/broker/dispatch/intake/intake.ts";
 import type { RecordOutcome } from "../../../core/broker/dispatch/intake/outcome.ts";
 import type { PolledSource } from "../../../core/broker/dispatch/shared/source.ts";
-import { retryPendingCopies } from "../../../core/broker/dispatch/standby/pending.ts";
 import type { NonEmptyQueue } from "../../../core/broker/lifecycle/remaining-messages.ts";
 import { listStackQueues, listStandbyQueues } from "../../../core/broker/lifecycle/stack-queues.ts";
 import { tearDownBroker } from "../../../core/broker/lifecycle/teardown.ts";
 import { updateBroker } from "../../../core/broker/lifecycle/update.ts";
+import { retryPendingCopies } from "../../../core/broker/standby/copies/pending.ts";
 import { conflictRetrySeconds } from "../../../core/broker/state/conflict.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { listFeedLanes, listTopicFeeds } from "../../../core/config/feeds.ts";

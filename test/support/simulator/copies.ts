@@ -1,4 +1,4 @@
-import type { JournalWritePorts } from "../../../core/broker/dispatch/standby/ports.ts";
+import type { JournalWritePorts } from "../../../core/broker/standby/copies/ports.ts";
 import type { Addresses } from "../../../core/destination/addresses.ts";
 import type { JournalSender } from "../../../core/ports/journal.ts";
 import type { SendResult } from "../../../core/ports/send.ts";

@@ -1,6 +1,6 @@
 import { maxPayloadBytes } from "../../../aws/shared/batches.ts";
 import { countWireBytes } from "../../../aws/shared/codec.ts";
-import { appendRecords } from "../../../core/broker/standby/append.ts";
+import { appendRecords } from "../../../core/broker/standby/journal/append.ts";
 import { maintainStandby } from "../../../core/broker/standby/maintain.ts";
 import type { OwnQueues, StandbyPorts } from "../../../core/broker/standby/ports.ts";
 import { runTask } from "../../../core/broker/standby/tasks.ts";

@@ -10,8 +10,9 @@ import {
   isFifoBacklog,
   listUndeliveredQueues,
 } from "../../backlog/queues.ts";
-import { enableSchedule } from "../../schedule/release.ts";
+import { enableSchedule } from "../../schedule/control.ts";
 import { findScheduled } from "../../schedule/store.ts";
+import { checkRestoredSetAside } from "../../set-aside/restore.ts";
 import {
   connectionRows,
   demandRootRow,
@@ -20,7 +21,6 @@ import {
   subscriptionRows,
 } from "../../state/rows.ts";
 import { applyConnection } from "../clients/connections.ts";
-import { checkRestoredSetAside } from "../set-aside/restore.ts";
 import type { ControlPorts } from "../shared/types.ts";
 
 interface TablePorts {

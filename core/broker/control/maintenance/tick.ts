@@ -14,8 +14,11 @@ import type { DestinationView } from "../../../routing/view.ts";
 import { createBacklogCheck } from "../../backlog/check-events.ts";
 import { listDueHandoverChecks } from "../../handover/control/start.ts";
 import type { BrokerIdentity } from "../../identity.ts";
-import { maintainSchedule, type SchedulePorts } from "../../schedule/release.ts";
+import { maintainSchedule, type SchedulePorts } from "../../schedule/control.ts";
 import { getSetAsideQueue } from "../../set-aside/targets.ts";
+import { type JournalPorts, journalSubscriptions } from "../../standby/copies/subscriptions.ts";
+import { listPromotionEvents } from "../../standby/promotion/events.ts";
+import { acquireLeaseIfExpired } from "../../state/lease.ts";
 import {
   connectionRows,
   discoveryRows,
@@ -25,11 +28,8 @@ import {
   viewRows,
 } from "../../state/rows.ts";
 import { listAbandonedSubscriptions, listDurableQueues } from "../clients/durables.ts";
-import { type JournalPorts, journalSubscriptions } from "../clients/journal.ts";
 import { discoverLambdaConsumers, type LambdaDiscoveryPorts } from "../clients/lambda-consumers.ts";
-import { listPromotionEvents } from "../promotion/events.ts";
 import { listInactivityChecks } from "../reconcile/inactive.ts";
-import { acquireLeaseIfExpired } from "../shared/lease.ts";
 import { listDueDiscoveries } from "../subscriptions/discovery.ts";
 import { findTopicsWithUnlistedSubscriptions } from "../subscriptions/missing.ts";
 import { listDueBacklogChecks } from "./backlog-schedule.ts";

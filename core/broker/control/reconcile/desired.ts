@@ -15,7 +15,7 @@ import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
-import { buildDemotedRouting, findOwnDemotion, withoutDemotedDemand } from "../promotion/view.ts";
+import { buildDemotedRouting, findOwnDemotion, withoutDemotedDemand } from "../../standby/view.ts";
 import type { DestinationSnapshot, LinkSnapshot } from "../shared/snapshot.ts";
 import { planTopicSubscriptions } from "../subscriptions/desired.ts";
 import {

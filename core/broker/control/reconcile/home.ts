@@ -3,7 +3,7 @@ import { hasSqsRedrive } from "../../../config/redelivery.ts";
 import { getCurrentHome } from "../../../link/home.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
-import { findOwnDemotion } from "../promotion/view.ts";
+import { findOwnDemotion } from "../../standby/view.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import { buildLocalCandidates } from "./candidates.ts";
 

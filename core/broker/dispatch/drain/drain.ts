@@ -3,10 +3,10 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import type { BacklogReader, BacklogRecord } from "../../../ports/queues.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
 import { isFifoBacklog } from "../../backlog/queues.ts";
+import { createCollector } from "../../standby/copies/collector.ts";
+import { decodeQueueMessages, noteResent } from "../../standby/copies/stays.ts";
 import { keepResentBodies } from "../bodies/resent.ts";
 import type { IntakePorts } from "../intake/intake.ts";
-import { createCollector } from "../standby/collector.ts";
-import { decodeQueueMessages, noteResent } from "../standby/stays.ts";
 import {
   type BatchSummary,
   defaultCatchUpRate,

@@ -8,6 +8,9 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import type { BacklogRecord } from "../../../ports/queues.ts";
 import type { BacklogQueue, DrainableQueue, SetAsideQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
+import { needsRouting, resendSetAside } from "../../set-aside/drain.ts";
+import { notePlans } from "../../standby/copies/stays.ts";
+import { recoverParked } from "../../standby/drain.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage } from "../plan/virtual.ts";
@@ -19,11 +22,8 @@ import { deliverRun, planRun } from "../send/run.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
 import { createDecoder } from "../shared/source.ts";
 import type { DeliveryOptions, PlannedMessage, RoutableMessage } from "../shared/types.ts";
-import { notePlans } from "../standby/stays.ts";
-import { recoverParked } from "./promotion.ts";
 import { resendPack, resendToLink, type UndeliveredQueue } from "./resend.ts";
 import { toRerouteResult } from "./result.ts";
-import { needsRouting, resendSetAside } from "./set-aside.ts";
 import type { RerouteResult } from "./types.ts";
 
 /** A queue whose messages can be routed again. */

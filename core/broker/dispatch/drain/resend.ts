@@ -15,10 +15,10 @@ import type { BacklogRecord } from "../../../ports/queues.ts";
 import type { SendRequest } from "../../../ports/send.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
 import { rejectedRetryMs } from "../../backlog/check-events.ts";
+import { decodeQueueMessages, noteUnparked } from "../../standby/copies/stays.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { acquireRateSlots } from "../plan/rates.ts";
 import { getParkedFifoOrdering } from "../send/ordering.ts";
-import { decodeQueueMessages, noteUnparked } from "../standby/stays.ts";
 import type { RerouteResult } from "./types.ts";
 
 export type UndeliveredQueue = Extract<DrainableQueue, { readonly to: "undelivered" }>;

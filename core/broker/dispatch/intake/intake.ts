@@ -11,7 +11,20 @@ import type { BodyStore } from "../../../ports/bodies.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Subscriptions } from "../../../ports/subscriptions.ts";
 import { reportOrderRisks } from "../../handover/dispatch/order-risks.ts";
+import { type CancellationPorts, routeUnlessCancelled } from "../../schedule/cancelled.ts";
+import { routeWhenDue } from "../../schedule/dispatch.ts";
+import { requireOpenSetAside } from "../../set-aside/dispatch.ts";
+import { keepBehindSetAside } from "../../set-aside/routing.ts";
 import { findSetAsideEntry } from "../../set-aside/targets.ts";
+import {
+  finishCopies,
+  noteArrivals,
+  startUnlessEntriesFollow,
+} from "../../standby/copies/arrivals.ts";
+import { createCollector } from "../../standby/copies/collector.ts";
+import type { JournalWritePorts } from "../../standby/copies/ports.ts";
+import { relayReceipts } from "../../standby/copies/relay.ts";
+import { mergeRepeatedSends } from "../../standby/copies/repeats.ts";
 import { unscheduleIfExcluded } from "../../trust/arrivals.ts";
 import {
   applyFetchedBody,
@@ -21,7 +34,6 @@ import {
 } from "../bodies/arrivals.ts";
 import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
-import { keepBehindSetAside } from "../plan/set-aside.ts";
 import { expandMessage, withoutCopies } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { incrementBacklogCounters } from "../send/backlog.ts";
@@ -29,7 +41,6 @@ import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deli
 import { planFeedRuns } from "../send/feed-run.ts";
 import { requiresSend } from "../send/requests.ts";
 import { deliverRun, planRun } from "../send/run.ts";
-import { requireOpenSetAside } from "../send/set-aside.ts";
 import { deadLetterUndecodable } from "../send/undecodable.ts";
 import { createSettleExemption } from "../send/unsettled.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
@@ -45,12 +56,6 @@ import type {
   PlannedMessage,
   RoutableMessage,
 } from "../shared/types.ts";
-import { finishCopies, noteArrivals, startUnlessEntriesFollow } from "../standby/arrivals.ts";
-import { createCollector } from "../standby/collector.ts";
-import type { JournalWritePorts } from "../standby/ports.ts";
-import { relayReceipts } from "../standby/relay.ts";
-import { mergeRepeatedSends } from "../standby/repeats.ts";
-import { type CancellationPorts, routeUnlessCancelled } from "./cancelled.ts";
 import { createArrivalKeyResolver } from "./keys.ts";
 import {
   type RecordOutcome,
@@ -63,7 +68,6 @@ import {
 } from "./outcome.ts";
 import { requireProgress } from "./progress.ts";
 import { reportFailingTargets } from "./rejections.ts";
-import { routeWhenDue } from "./scheduled.ts";
 
 export interface IntakePorts extends PlanPorts, DeliveryPorts, CancellationPorts {
   readonly subscriptions: Pick<Subscriptions, "confirm">;

@@ -7,9 +7,9 @@ import type { StateStore } from "../../../ports/state.ts";
 import type { LocalTarget, Plan } from "../../../routing/plan.ts";
 import { reportFault } from "../../health/faults.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { findLocalTarget, isWorthSettingAside } from "../../set-aside/dispatch.ts";
 import { describeTarget, getTargetKey } from "../../set-aside/targets.ts";
 import { isSubscriberGone } from "../send/fan-out.ts";
-import { findLocalTarget, isWorthSettingAside } from "../send/set-aside.ts";
 import type { MessageDeliveryResult } from "../shared/types.ts";
 
 interface RejectionPorts {

@@ -8,6 +8,7 @@ import { listOnwardLinks, planFeed } from "../../../routing/feed.ts";
 import { getLinkLane, type Plan } from "../../../routing/plan.ts";
 import { minBacklogWaitMs } from "../../backlog/check-events.ts";
 import { type BacklogPorts, getBacklogKey } from "../../backlog/queues.ts";
+import { findRecoveringTopics } from "../../standby/promotion/recovering-topics.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { readBlockers } from "./blockers.ts";
 import { attachDiagnosis } from "./diagnosis.ts";
@@ -19,7 +20,6 @@ import {
   type LinkSend,
   type RateLimitLookup,
 } from "./rates.ts";
-import { findRecoveringTopics } from "./recovering-topics.ts";
 
 /**
  * Decides where each message from the feed goes. Dispatch delivers from the feed when a plain SNS

@@ -7,8 +7,8 @@ import { type FifoBlockers, planWaitForLink } from "../../../routing/fifo.ts";
 import { getLinkLane, type Plan } from "../../../routing/plan.ts";
 import type { RateLimitedLinks } from "../../../routing/route.ts";
 import { type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
+import { planBehindReplay } from "../../standby/routing.ts";
 import type { RoutableMessage } from "../shared/types.ts";
-import { planBehindReplay } from "./promotion.ts";
 
 interface HomeContext {
   readonly broker: BrokerRecord;

@@ -41,6 +41,7 @@ import {
   planWithHandover,
 } from "../../handover/dispatch/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { markArrivalIfLate, mayBeRecovered } from "../../standby/routing.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { balanceGroup, balanceLoad } from "./balance.ts";
 import { readBlockers } from "./blockers.ts";
@@ -49,7 +50,6 @@ import { attachDiagnosis } from "./diagnosis.ts";
 import { assignGroupOwners, type GroupedMessage, type GroupOwners } from "./groups.ts";
 import { planHomeRoute } from "./home.ts";
 import { createPrefetchTracker, type PrefetchTracker } from "./prefetch.ts";
-import { markArrivalIfLate, mayBeRecovered } from "./promotion.ts";
 import { loadRateLimiter, type RateLimiter } from "./rates.ts";
 import { planTemporaryRoutes } from "./temporary.ts";
 

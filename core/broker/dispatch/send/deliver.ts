@@ -11,19 +11,19 @@ import type { Counters } from "../../../ports/state.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import { awaitLateSendHandovers, reportLateSends } from "../../handover/dispatch/late-send.ts";
 import type { BrokerIdentity } from "../../identity.ts";
-import { isSupersededByPromotion } from "../plan/promotion.ts";
+import { createSetAsideRedirect, type SetAsideRedirect } from "../../set-aside/dispatch.ts";
+import type { CopyCollector } from "../../standby/copies/collector.ts";
+import { noteAccepted } from "../../standby/copies/stays.ts";
+import { isSupersededByPromotion } from "../../standby/routing.ts";
 import type {
   DeliveryOptions,
   MessageDelivery,
   MessageDeliveryResult,
   PlannedMessage,
 } from "../shared/types.ts";
-import type { CopyCollector } from "../standby/collector.ts";
-import { noteAccepted } from "../standby/stays.ts";
 import { BacklogCounterError, planBacklogChecks, recoverFromCounterError } from "./backlog.ts";
 import { chooseFallback, choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { type SendLog, sendToTargets } from "./fan-out.ts";
-import { createSetAsideRedirect, type SetAsideRedirect } from "./set-aside.ts";
 
 export interface DeliveryPorts {
   readonly identity: BrokerIdentity;

@@ -11,10 +11,10 @@ import type { MessageSender, SendResult } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
 import { getLinkLane, type LinkLane, type Plan } from "../../../routing/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
+import { countSetAside, type SetAsideRedirect, toSetAside } from "../../set-aside/dispatch.ts";
 import type { FanOutPart, MessageDelivery } from "../shared/types.ts";
 import { choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { encodeBatch, toOutgoingMessage, toSendRequest, wrapIfDeclared } from "./requests.ts";
-import { countSetAside, type SetAsideRedirect, toSetAside } from "./set-aside.ts";
 
 /** Details that are collected while a batch is sent. */
 export interface SendLog {

@@ -10,13 +10,13 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import type { SendRequest, SendResult } from "../../../ports/send.ts";
 import { getLinkLane } from "../../../routing/plan.ts";
+import { noteAccepted } from "../../standby/copies/stays.ts";
 import type {
   DeliveryOptions,
   MessageDelivery,
   MessageDeliveryResult,
   PlannedMessage,
 } from "../shared/types.ts";
-import { noteAccepted } from "../standby/stays.ts";
 import { assignClaimKeys, type DeliveryPorts, deliverMessages } from "./deliver.ts";
 import { parkDelivery } from "./fallback.ts";
 import { encodeBatch, getPlanTarget } from "./requests.ts";

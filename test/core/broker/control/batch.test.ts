@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { processControlBatch } from "../../../../core/broker/control/batch.ts";
 import { findReadinessBlockers } from "../../../../core/broker/control/clients/readiness.ts";
-import { acquireLease } from "../../../../core/broker/control/shared/lease.ts";
 import type { ControlPorts } from "../../../../core/broker/control/shared/types.ts";
 import {
   createSubscriptionRecord,
   getSubscriptionId,
 } from "../../../../core/broker/control/subscriptions/diff.ts";
+import { acquireLease } from "../../../../core/broker/state/lease.ts";
 import { brokerId, connectionId, linkId } from "../../../../core/ids.ts";
 import type { ControlEvent } from "../../../../core/model/events.ts";
 import { createControlHarness } from "../../../support/control-harness.ts";

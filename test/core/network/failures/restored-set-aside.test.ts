@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { listDurableQueues } from "../../../../core/broker/control/clients/durables.ts";
-import { openSetAside } from "../../../../core/broker/control/set-aside/entries.ts";
 import { checkHealth } from "../../../../core/broker/health/check.ts";
+import { openSetAside } from "../../../../core/broker/set-aside/entries.ts";
 import { getSetAsideQueue } from "../../../../core/broker/set-aside/targets.ts";
 import { readBrokerRecord } from "../../../../core/broker/state/rows.ts";
 import type { LocalTarget } from "../../../../core/routing/plan.ts";

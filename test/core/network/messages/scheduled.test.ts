@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { maintainSchedule, type SchedulePorts } from "../../../../core/broker/schedule/release.ts";
+import { maintainSchedule, type SchedulePorts } from "../../../../core/broker/schedule/control.ts";
 import { updateBrokerRecord } from "../../../../core/broker/state/broker-record.ts";
 import { faultRows, readBrokerRecord } from "../../../../core/broker/state/rows.ts";
 import { toDestination } from "../../../../core/destination/destination.ts";

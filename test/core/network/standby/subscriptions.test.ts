@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { findReadinessBlockers } from "../../../../core/broker/control/clients/readiness.ts";
-import { findOwnSubscription } from "../../../../core/broker/standby/own-subscriptions.ts";
+import { findOwnSubscription } from "../../../../core/broker/standby/jobs/own-subscriptions.ts";
 import { durableRows, subscriptionRows } from "../../../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
 import { parseEnvelope } from "../../../../core/message/wire/envelope.ts";

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { createAddressResolver } from "../../../../../aws/shared/addresses.ts";
-import { withBodyCopies } from "../../../../../core/broker/dispatch/bodies/journal.ts";
 import { drainQueue } from "../../../../../core/broker/dispatch/drain/drain.ts";
 import { dispatchBatch } from "../../../../../core/broker/dispatch/intake/intake.ts";
+import { withBodyCopies } from "../../../../../core/broker/standby/copies/bodies.ts";
 import { getBodyBucket } from "../../../../../core/config/large-messages.ts";
 import { dayMs } from "../../../../../core/delivery/retention.ts";
 import { toDestination } from "../../../../../core/destination/destination.ts";

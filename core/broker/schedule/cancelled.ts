@@ -1,0 +1,121 @@
+import { getBackOffSeconds } from "../../delivery/back-off.ts";
+import { splitComposite } from "../../destination/composite.ts";
+import { type Destination, toDestinationKey } from "../../destination/destination.ts";
+import type { Arrival } from "../../message/decode/arrival.ts";
+import type { TransportRecord } from "../../message/message.ts";
+import type { ScheduledMessage } from "../../message/schedule.ts";
+import { headerAttribute, readTextAttribute } from "../../message/wire/attributes.ts";
+import { parseHeader } from "../../message/wire/header.ts";
+import type { CancellationStore } from "../../ports/cancellations.ts";
+import type { StateStore } from "../../ports/state.ts";
+import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
+import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
+import { describeError } from "../health/faults.ts";
+import type { BrokerIdentity } from "../identity.ts";
+import type { CopyCollector } from "../standby/copies/collector.ts";
+import { findCancellation } from "./markers.ts";
+import { endScheduled, readScheduled } from "./store.ts";
+
+export interface CancellationPorts {
+  readonly identity: BrokerIdentity;
+  readonly stateStore: StateStore;
+  readonly cancellations: CancellationStore;
+}
+
+type Ports = CancellationPorts & { readonly copies?: CopyCollector | undefined };
+
+interface Arrivals {
+  readonly records: readonly TransportRecord[];
+  /** The decoded form of each record, in the same order. */
+  readonly arrivals: readonly Arrival[];
+}
+
+/**
+ * Drops the cancelled messages of a wave, and passes all other records to `route`. Returns the
+ * outcomes in the order of the records. A record whose marker cannot be read is retried.
+ *
+ * This precedes every claim, so a cancelled send does not use up its `deduplicationId`.
+ */
+export async function routeUnlessCancelled<T extends Arrivals>(
+  ports: Ports,
+  wave: T,
+  now: number,
+  route: (wave: T) => Promise<readonly RecordOutcome[]>,
+): Promise<readonly RecordOutcome[]> {
+  if (!wave.arrivals.some(isScheduledArrival)) return route(wave);
+  const results = await Promise.all(
+    wave.arrivals.map((arrival, index) =>
+      applyMarkers(ports, wave.records[index] as TransportRecord, arrival, now),
+    ),
+  );
+  const arrivals = results.filter((result) => "arrival" in result);
+  const records = wave.records.filter(({ ref }) => arrivals.some((each) => each.ref === ref));
+  const routed = records.length > 0 ? await route({ ...wave, records, arrivals }) : [];
+  return results.map((result) =>
+    "arrival" in result ? (routed[arrivals.indexOf(result)] as RecordOutcome) : result,
+  );
+}
+
+/** Returns what is left to route, which is fewer parts of a composite, or the record's outcome. */
+async function applyMarkers(
+  ports: Ports,
+  record: TransportRecord,
+  arrival: Arrival,
+  now: number,
+): Promise<Arrival | RecordOutcome> {
+  if (!isScheduledArrival(arrival)) return arrival;
+  const { ref, message } = arrival;
+  // A promotion or a renewal must not take a cancelled message to a broker that has no marker.
+  if (message.deliveryTime > now && !isFromBroker(record)) return arrival;
+  const parts = splitComposite(message.destination);
+  const outcome = { ref, messageId: message.id };
+  try {
+    const isDropped = await Promise.all(
+      parts.map((destination) => dropIfCancelled(ports, { ...message, destination }, now)),
+    );
+    if (!isDropped.includes(true)) return arrival;
+    const remaining = parts.filter((_, index) => !isDropped[index]);
+    if (remaining.length > 0)
+      return { ...arrival, message: { ...message, destination: joinParts(remaining) } };
+    return { ...outcome, action: "delete", steps: parts.map(toCancelledStep) };
+  } catch (error) {
+    const destination = toDestinationKey(message.destination);
+    const steps = [toRetryStep("schedule-failed", { destination, why: describeError(error) })];
+    const delaySeconds = getBackOffSeconds(record.receiveCount);
+    return { ...outcome, action: "retry", delaySeconds, steps };
+  }
+}
+
+async function dropIfCancelled(
+  { cancellations, stateStore, identity, copies }: Ports,
+  message: ScheduledMessage,
+  now: number,
+): Promise<boolean> {
+  if (!(await findCancellation(cancellations, message))) return false;
+  // The tick would otherwise keep showing the row to dispatch.
+  const row =
+    message.deliveryTime > now && (await readScheduled(stateStore, message, identity.hash));
+  if (row && !row.value.endedAs) await endScheduled(stateStore, row, "cancelled");
+  copies?.close(message);
+  return true;
+}
+
+function isScheduledArrival(
+  arrival: Arrival,
+): arrival is Extract<Arrival, { arrival: "message" }> & { readonly message: ScheduledMessage } {
+  return arrival.arrival === "message" && arrival.message.deliveryTime !== undefined;
+}
+
+/** A producer's header has no id. */
+function isFromBroker({ attributes }: TransportRecord): boolean {
+  return "id" in parseHeader(readTextAttribute(attributes, headerAttribute) ?? "");
+}
+
+function joinParts(parts: readonly Destination[]): Destination {
+  const [{ kind, name }, ...others] = parts as [Destination, ...Destination[]];
+  return { kind, name: [name, ...others.map(toDestinationKey)].join(",") };
+}
+
+function toCancelledStep(destination: Destination): Step {
+  return { verdict: "dropped", reason: "cancelled", destination: toDestinationKey(destination) };
+}

@@ -1,0 +1,241 @@
+import { getBackOffSeconds } from "../../delivery/back-off.ts";
+import { pairWithResults } from "../../delivery/pair-results.ts";
+import { getFailureReason } from "../../delivery/rejection.ts";
+import { splitComposite } from "../../destination/composite.ts";
+import { toDestinationKey } from "../../destination/destination.ts";
+import type { LinkId } from "../../ids.ts";
+import { canCarryPromotion, findDemotion } from "../../link/demotion.ts";
+import type { Arrival } from "../../message/decode/arrival.ts";
+import type { TransportRecord, WireMessage } from "../../message/message.ts";
+import type { ScheduledMessage } from "../../message/schedule.ts";
+import { withoutLineage } from "../../message/wire/transport-fields.ts";
+import type { BrokerRecord } from "../../model/records.ts";
+import type { EventSender } from "../../ports/control.ts";
+import type { SendResult } from "../../ports/send.ts";
+import type { Counters } from "../../ports/state.ts";
+import { type FetchedBodies, findBodyPlan } from "../dispatch/bodies/arrivals.ts";
+import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
+import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
+import { encodeBatch } from "../dispatch/send/requests.ts";
+import { describeError } from "../health/faults.ts";
+import type { CopyCollector } from "../standby/copies/collector.ts";
+import { noteUnparked } from "../standby/copies/stays.ts";
+import { maxQueueDelayMs, type ResendPorts, resendToIngress } from "./resend.ts";
+import { endScheduled, readScheduled, type ScheduledRow, storeScheduled } from "./store.ts";
+import { postponeStorage, takeWriteBudget } from "./write-budget.ts";
+
+interface SchedulingPorts extends ResendPorts {
+  readonly counters: Counters;
+  readonly events: EventSender;
+  readonly fetchedBodies?: FetchedBodies | undefined;
+  readonly copies?: CopyCollector | undefined;
+}
+
+interface Arrivals {
+  readonly broker: BrokerRecord;
+  readonly records: readonly TransportRecord[];
+  /** The decoded form of each record, in the same order. */
+  readonly arrivals: readonly Arrival[];
+}
+
+/** A message for one destination that is not due yet. */
+interface Waiting {
+  readonly ref: string;
+  readonly message: ScheduledMessage;
+}
+
+/**
+ * Keeps the scheduled messages of a wave that are not due, and passes all other records to `route`.
+ * Returns the outcomes in the order of the records.
+ *
+ * A waiting message has no claim. If its record is redelivered, it waits twice under one id, and
+ * the audit drops the second when it is due.
+ */
+export async function routeWhenDue<T extends Arrivals>(
+  ports: SchedulingPorts,
+  wave: T,
+  now: number,
+  route: (wave: T) => Promise<readonly RecordOutcome[]>,
+): Promise<readonly RecordOutcome[]> {
+  const { broker, records } = wave;
+  const waiting = wave.arrivals.flatMap((arrival) =>
+    // A message whose large body is unavailable is retried or dead-lettered now.
+    findBodyPlan(ports.fetchedBodies, arrival.ref) ? [] : listWaiting(arrival, now),
+  );
+  const isRouted = ({ ref }: { ref: string }): boolean => waiting.every((each) => each.ref !== ref);
+  const arrivals = wave.arrivals.filter(isRouted).map((arrival) => markIfDue(arrival, now));
+  if (waiting.length === 0) return route({ ...wave, arrivals });
+  const [routed, steps] = await Promise.all([
+    arrivals.length > 0 ? route({ ...wave, records: records.filter(isRouted), arrivals }) : [],
+    keepAll(ports, broker, waiting, now),
+  ]);
+  return records.map(
+    (record) => routed.find(({ ref }) => ref === record.ref) ?? toOutcome(record, steps),
+  );
+}
+
+function listWaiting(arrival: Arrival, now: number): Waiting[] {
+  if (arrival.arrival !== "message") return [];
+  const { ref, message } = arrival;
+  const { deliveryTime = now } = message;
+  if (deliveryTime <= now) return [];
+  return splitComposite(message.destination).map((destination) => ({
+    ref,
+    message: { ...message, destination, deliveryTime },
+  }));
+}
+
+/** Without its delivery time, a message is one that peers and consumers of any version can read. */
+function markIfDue(arrival: Arrival, now: number): Arrival {
+  if (arrival.arrival !== "message" || arrival.message.deliveryTime === undefined) return arrival;
+  const { deliveryTime, ...message } = arrival.message;
+  if (deliveryTime > now) return arrival;
+  // Lambda would stop a handler that schedules its own next message after about 16 rounds.
+  if (message.traceHeader !== undefined) message.traceHeader = withoutLineage(message.traceHeader);
+  // A promotion brings a topic's message over a link whose filter need not permit that topic.
+  const { inboundLink: _link, ...local } = arrival;
+  return {
+    ...(message.destination.kind === "topic" ? local : arrival),
+    message,
+    wasScheduled: true,
+  };
+}
+
+/** Never throws. A message that could not be kept has a `retry` step. */
+async function keepAll(
+  ports: SchedulingPorts,
+  broker: BrokerRecord,
+  waiting: readonly Waiting[],
+  now: number,
+): Promise<ReadonlyMap<Waiting, Step>> {
+  const long = waiting.filter(({ message }) => needsRow(message, now));
+  const short = waiting.filter((entry) => !long.includes(entry));
+  let admitted: Promise<ReadonlySet<ScheduledMessage>> | undefined;
+
+  async function keepLong(entry: Waiting): Promise<Step | undefined> {
+    admitted ??= takeWriteBudget(ports.counters, toMessages(long), now);
+    const row = (await admitted).has(entry.message)
+      ? await store(ports, broker, entry.message)
+      : await readScheduled(ports.stateStore, entry.message, ports.identity.hash);
+    return keep(ports, broker, entry, row);
+  }
+
+  // A slow table must not hold up the short delays, which count from `now`.
+  const [longSteps, shortSteps] = await Promise.all([
+    keepOrDelay(long, keepLong, (messages) => postponeStorage(ports, messages, now)),
+    keepOrDelay(
+      short,
+      (entry) => keep(ports, broker, entry, undefined),
+      (messages) => resendToIngress(ports, messages, now),
+    ),
+  ]);
+  return new Map([...longSteps, ...shortSteps]);
+}
+
+/** Passes the messages for which `keepOne` returns no step to `delay`, in one batch. */
+async function keepOrDelay(
+  waiting: readonly Waiting[],
+  keepOne: (entry: Waiting) => Promise<Step | undefined>,
+  delay: (messages: readonly ScheduledMessage[]) => Promise<readonly SendResult[]>,
+): Promise<ReadonlyMap<Waiting, Step>> {
+  const steps = new Map<Waiting, Step>();
+  await Promise.all(
+    waiting.map(async (entry) => {
+      const step = await keepOne(entry).catch((error: unknown) =>
+        toRetryStep("schedule-failed", { why: describeError(error) }),
+      );
+      if (step) steps.set(entry, step);
+    }),
+  );
+  const delayed = waiting.filter((entry) => !steps.has(entry));
+  const results = delayed.length > 0 ? await delay(toMessages(delayed)) : [];
+  for (const [entry, result] of pairWithResults(delayed, results))
+    steps.set(
+      entry,
+      result.status === "accepted"
+        ? { verdict: "scheduled", reason: "delayed", target: "ingress" }
+        : toRetryStep(getFailureReason(result), { target: "ingress", why: result.why }),
+    );
+  return steps;
+}
+
+function toMessages(waiting: readonly Waiting[]): ScheduledMessage[] {
+  return waiting.map(({ message }) => message);
+}
+
+async function store(
+  { stateStore, identity, events }: SchedulingPorts,
+  broker: BrokerRecord,
+  message: ScheduledMessage,
+): Promise<ScheduledRow> {
+  // The event goes first, because the tick must find even a row that a crash leaves behind.
+  if (!broker.hasScheduled)
+    await events.send([{ to: identity.self, event: { event: "scheduled" } }]);
+  const row = await storeScheduled(stateStore, message, identity.hash);
+  if (!row) throw new Error("its row was deleted while dispatch stored it");
+  return row;
+}
+
+/** Returns `undefined` for a message that the caller must delay in the ingress queue. */
+async function keep(
+  ports: SchedulingPorts,
+  broker: BrokerRecord,
+  { ref, message }: Waiting,
+  row: ScheduledRow | undefined,
+): Promise<Step | undefined> {
+  const { identity, copies } = ports;
+  if (row?.value.endedAs) {
+    copies?.close(message);
+    return { verdict: "dropped", reason: "duplicate" };
+  }
+  const link = await passOnIfDemoted(ports, broker, message, row);
+  if (link !== undefined) return { verdict: "handed-over", reason: "demoted", target: link };
+  if (copies?.copy(identity.self, message)) copies.refs.add(ref);
+  return row && { verdict: "scheduled", reason: "stored" };
+}
+
+function needsRow({ deliveryTime }: ScheduledMessage, now: number): boolean {
+  return deliveryTime - now > maxQueueDelayMs;
+}
+
+/**
+ * Gives a demoted broker's message to the promoted one, and returns the link if it accepted. After
+ * a failure, both may keep the message, and the promoted broker's audit drops the second.
+ */
+async function passOnIfDemoted(
+  { identity, targets, stateStore, copies }: SchedulingPorts,
+  broker: BrokerRecord,
+  message: ScheduledMessage,
+  row: ScheduledRow | undefined,
+): Promise<LinkId | undefined> {
+  const { destination } = message;
+  const demotion = findDemotion(broker, identity.self, destination);
+  const link =
+    demotion &&
+    broker.config.connectors.find((each) => canCarryPromotion(each, demotion, destination))?.link;
+  if (link === undefined || !copies) return undefined;
+  const wire = encodeBatch([message], identity).get(message) as WireMessage;
+  const group = toDestinationKey(destination);
+  const [result] = await targets.sendBatch([{ target: { to: "link", link }, wire, group }]);
+  if (result?.status !== "accepted") return undefined;
+  noteUnparked(copies, link, [message]);
+  const why = await copies.flush();
+  if (why !== undefined) throw new Error(why);
+  if (row) await endScheduled(stateStore, row, "moved");
+  return link;
+}
+
+function toOutcome(
+  { ref, receiveCount }: TransportRecord,
+  stepsByMessage: ReadonlyMap<Waiting, Step>,
+): RecordOutcome {
+  const own = [...stepsByMessage].filter(([entry]) => entry.ref === ref);
+  const steps = own.map(([{ message }, step]) => ({
+    ...step,
+    destination: toDestinationKey(message.destination),
+  }));
+  const outcome = { ref, messageId: own[0]?.[0].message.id ?? ref, steps };
+  return steps.some(({ verdict }) => verdict === "retry")
+    ? { ...outcome, action: "retry", delaySeconds: getBackOffSeconds(receiveCount) }
+    : { ...outcome, action: "delete" };
+}

@@ -1,0 +1,77 @@
+import { listWrittenJournals } from "../../../config/standby.ts";
+import { getBackOffSeconds } from "../../../delivery/back-off.ts";
+import { groupBy } from "../../../group-by.ts";
+import type { BrokerId } from "../../../ids.ts";
+import type { TransportRecord } from "../../../message/message.ts";
+import type { ViewReader } from "../../../ports/state.ts";
+import { decodePending, type PendingRecord } from "../../../standby/pending-format.ts";
+import type { RecordOutcome } from "../../dispatch/intake/outcome.ts";
+import { clearFault, reportFault } from "../../health/faults.ts";
+import { sendThroughBreaker } from "./breaker.ts";
+import type { CopyPorts } from "./ports.ts";
+
+type ReceivedRecord = PendingRecord & { readonly ref: string };
+
+/**
+ * How long retries bypass a standby that has failed twice in a row. One error then adds no lag, and
+ * the backlog of an outage does not wait for timeouts.
+ */
+const retryPauseMs = 10_000;
+const maxRetrySeconds = 60;
+/** The fourth receive comes after 14 seconds, when no cached configuration is older than a record. */
+const maxReceivesWithoutJournal = 3;
+
+/**
+ * Sends pending copies and receipts to their standbys. A record is retried until its standby accepts
+ * it or leaves the configuration.
+ *
+ * SQS deletes a record after 14 days, and no waiting message loses its protection by that. SQS
+ * would delete the message as soon, unless the broker resends it, which makes a new copy.
+ */
+export async function retryPendingCopies(
+  ports: CopyPorts & { readonly views: ViewReader },
+  records: readonly TransportRecord[],
+): Promise<readonly RecordOutcome[]> {
+  const journals = listWrittenJournals((await ports.views.broker()).config);
+  const hasJournal = ({ primary, standby }: PendingRecord): boolean =>
+    journals.some((journal) => journal.primary === primary && journal.standby === standby);
+  const toSend: ReceivedRecord[] = [];
+  const toRetry = new Set<string>();
+  for (const record of records) {
+    const pending = decodePending(record);
+    if (!pending) ports.standby.metrics.failed(1);
+    else if (hasJournal(pending)) toSend.push({ ...pending, ref: record.ref });
+    else if (record.receiveCount <= maxReceivesWithoutJournal) toRetry.add(record.ref);
+  }
+  await Promise.all(
+    [...groupBy(toSend, ({ standby }) => standby)].map(async ([standby, group]) => {
+      for (const { ref } of await sendToStandby(ports, standby, group)) toRetry.add(ref);
+    }),
+  );
+  return records.map(({ ref, receiveCount }): RecordOutcome => {
+    if (!toRetry.has(ref)) return { ref, action: "delete", steps: [] };
+    const delaySeconds = Math.min(maxRetrySeconds, getBackOffSeconds(receiveCount));
+    return { ref, action: "retry", delaySeconds, steps: [] };
+  });
+}
+
+/** Reports the lag and any failure, and returns the records that the standby did not accept. */
+async function sendToStandby(
+  { standby: ports, stateStore }: CopyPorts,
+  standby: BrokerId,
+  records: readonly ReceivedRecord[],
+): Promise<readonly ReceivedRecord[]> {
+  const failure = ports.breakers.get(standby);
+  const pauseMs = failure?.isRepeated ? retryPauseMs : 0;
+  const errors = await sendThroughBreaker(ports, records, pauseMs);
+  const now = ports.clock();
+  ports.metrics.lagged(now - Math.min(...records.map(({ arrivedAt }) => arrivedAt)));
+
+  const id = `standby|${standby}`;
+  const error = errors.find((why) => why !== undefined);
+  if (error !== undefined) {
+    const what = `cannot send copies to standby ${standby}, and keeps retrying`;
+    await reportFault(stateStore, { id, what, resource: standby, error }, now);
+  } else if (failure) await clearFault(stateStore, id);
+  return records.filter((_, index) => errors[index] !== undefined);
+}

@@ -1,0 +1,175 @@
+import { toDestinationKey } from "../../../destination/destination.ts";
+import type { BrokerId, LinkId } from "../../../ids.ts";
+import type { Message, TransportRecord } from "../../../message/message.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import { type DrainableQueue, getPlanLink, type Plan } from "../../../routing/plan.ts";
+import { toOutgoingMessage } from "../../dispatch/send/requests.ts";
+import { createDecoder } from "../../dispatch/shared/source.ts";
+import type {
+  MessageDelivery,
+  PlannedMessage,
+  RoutableMessage,
+} from "../../dispatch/shared/types.ts";
+import type { BrokerIdentity } from "../../identity.ts";
+import type { CopyCollector } from "./collector.ts";
+
+/*
+ * Which stays dispatch opens and ends. Two rules cover every crash:
+ *
+ * - A copy that a redelivery would make again is written before the source record is deleted.
+ * - A copy that depends on where the message went is written before its claim is settled, because a
+ *   settled claim no longer says where that was.
+ *
+ * A receipt is written only once the message is elsewhere or discarded. A crash can lose it, and a
+ * promotion then repeats the message.
+ */
+
+/**
+ * Copies the messages that virtual destinations made, and a topic's messages for the peers that get
+ * them. Ends the stays that routing ends.
+ */
+export function notePlans(
+  copies: CopyCollector,
+  messages: readonly RoutableMessage[],
+  planned: readonly PlannedMessage[],
+): void {
+  for (const { ref, message, isCopy, plan, onwardLinks = [] } of planned) {
+    for (const link of onwardLinks)
+      if (copyForReceiver(copies, link, message)) copies.refs.add(ref);
+    if (isCopy && needsCopy(message, plan) && copies.copy(copies.config.broker, message))
+      copies.refs.add(ref);
+  }
+  for (const { message, plan } of planned) if (plan.action === "drop") copies.close(message);
+  // A forward-only composite has no plan for the original.
+  for (const { ref, message } of messages) {
+    const parts = planned.filter((entry) => entry.ref === ref);
+    if (parts.some((entry) => isSameDestination(entry.message, message))) continue;
+    const successors = parts.filter(({ isCopy }) => isCopy).map((entry) => entry.message);
+    if (successors.length > 0) copies.close(message, successors);
+  }
+}
+
+/** The feed copies published topic messages, so only those that are dropped need a copy here. */
+export function needsCopy({ destination }: Message, plan: Plan | undefined): boolean {
+  if (destination.kind === "queue") return true;
+  return plan?.reason === "no-subscriber" || plan?.reason === "crossed-in-vain";
+}
+
+/**
+ * Notes messages that their targets have accepted, and writes the copies that must precede the
+ * settle. Returns the deliveries that must be retried, if that fails.
+ */
+export async function noteAccepted(
+  copies: CopyCollector,
+  identity: BrokerIdentity,
+  accepted: readonly MessageDelivery[],
+): Promise<{ readonly deliveries: readonly MessageDelivery[]; readonly why: string } | undefined> {
+  const primaries = new Map<MessageDelivery, BrokerId>();
+  for (const delivery of accepted) {
+    const { plan, message } = delivery;
+    const link = getPlanLink(plan);
+    // Replaying a copy of such a message would put it back ahead of the earlier ones.
+    if (plan.reason === "behind-replay") continue;
+    if (link !== undefined) {
+      const isParked = plan.action === "park";
+      const receiver =
+        message.destination.kind === "queue" &&
+        copyForReceiver(copies, link, message, { isParked });
+      if (receiver) primaries.set(delivery, receiver);
+      if (plan.action === "send") copies.close(message);
+    } else if (plan.action === "dead-letter" && plan.to?.kind === "queue") {
+      const successor = copyDeadLetter(copies, message, toOutgoingMessage(delivery, identity));
+      if (!successor) continue;
+      primaries.set(delivery, identity.self);
+      const { stay } = delivery.consumerReport ?? {};
+      copies.close({ ...message, ...(stay && { subscriptionStay: stay }) }, [successor]);
+    }
+  }
+  if (primaries.size === 0) return undefined;
+  const why = await copies.flush(new Set(primaries.values()));
+  return why === undefined ? undefined : { deliveries: [...primaries.keys()], why };
+}
+
+/**
+ * Returns the copy that replaces a dead-lettered message's stay, if any. Only a stay at the original
+ * destination protects a dead letter in an unprotected queue. A redrive or purge must be able to name
+ * that stay, so one with an earlier dead-letter id is replaced. See `listProtectingStays`.
+ */
+function copyDeadLetter(
+  copies: CopyCollector,
+  message: Message,
+  deadLetter: Message,
+): Message | undefined {
+  const { broker: self } = copies.config;
+  if (copies.copy(self, deadLetter)) return deadLetter;
+  const { burial } = deadLetter;
+  if (message.destination.kind !== "queue" || !message.burial || !burial) return undefined;
+  const renamed = { ...message, burial };
+  return copies.copy(self, renamed) ? renamed : undefined;
+}
+
+/** Notes parked records that their link has accepted. */
+export function noteUnparked(
+  copies: CopyCollector,
+  link: LinkId,
+  messages: readonly Message[],
+): void {
+  for (const message of messages) {
+    copyForReceiver(copies, link, message);
+    copies.close(message);
+  }
+}
+
+/**
+ * Notes the messages that a drain is about to delete. Unless its stay has ended, such a message was
+ * resent to a queue of this broker, where it can wait for another 14 days.
+ */
+export function noteResent(
+  copies: CopyCollector,
+  queue: DrainableQueue,
+  messages: readonly Message[],
+): void {
+  for (const message of messages) {
+    copies.copy(copies.config.broker, message);
+    if (queue.to === "undelivered") copyForReceiver(copies, queue.link, message);
+  }
+}
+
+/** Returns the queue messages among the records of a drain. */
+export function decodeQueueMessages(
+  identity: BrokerIdentity,
+  broker: BrokerRecord,
+  queue: DrainableQueue,
+  records: readonly TransportRecord[],
+): readonly Message[] {
+  return records
+    .map(createDecoder({ kind: "backlog", queue }, identity, broker))
+    .flatMap((arrival) => (arrival.arrival === "message" ? arrival.message : []))
+    .filter(({ destination }) => destination.kind === "queue");
+}
+
+/**
+ * Copies the stay that a message has at the end of a link, and returns the receiver if it
+ * protects it. A parked message gets this copy too. It can take no other route, so a
+ * promotion must recover it if the receiver is lost.
+ */
+function copyForReceiver(
+  copies: CopyCollector,
+  link: LinkId,
+  message: Message,
+  { isParked = false } = {},
+): BrokerId | undefined {
+  const { broker, connectors } = copies.config;
+  const receiver = connectors.find((connector) => connector.link === link)?.to;
+  if (receiver === undefined) return undefined;
+  return copies.copy(receiver, toForwarded(message, broker), { isParked }) ? receiver : undefined;
+}
+
+/** Returns a message as the next broker holds it. */
+export function toForwarded(message: Message, from: BrokerId): Message {
+  return { ...message, brokerPath: [...message.brokerPath, from] };
+}
+
+export function isSameDestination(first: Message, second: Message): boolean {
+  return toDestinationKey(first.destination) === toDestinationKey(second.destination);
+}

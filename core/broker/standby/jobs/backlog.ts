@@ -1,0 +1,155 @@
+import { toBatches } from "../../../batches.ts";
+import { findStandby } from "../../../config/standby.ts";
+import { type Destination, toDestination } from "../../../destination/destination.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
+import type { BrokerId } from "../../../ids.ts";
+import { createPrecedenceTest, orderGroups } from "../../../standby/group-order.ts";
+import type { JobCount } from "../../../standby/jobs.ts";
+import {
+  getDestinationKeys,
+  getExpiryTime,
+  type OpenPage,
+  type PageSummary,
+  type QueueIndex,
+} from "../../../standby/layout.ts";
+import {
+  countOpenStays,
+  findStartTime,
+  hasReceipts,
+  matchPage,
+  type Selection,
+  type Stay,
+  selectStays,
+  type TimeLimit,
+} from "../../../standby/selection.ts";
+import { readIndexes, readJson } from "../journal/read.ts";
+import type { StandbyContext } from "../ports.ts";
+
+/** The open stays of one queue that a promotion replays. */
+export interface Backlog {
+  readonly primary: BrokerId;
+  readonly index: QueueIndex;
+  readonly selection: Selection;
+  /** The pages that may have selected stays. */
+  readonly pages: readonly PageSummary[];
+  readonly timeLimit: TimeLimit;
+}
+
+/**
+ * Lists a primary's backlogs, with the FIFO ones last. The journal keeps every copy, because a
+ * deployment changes the two brokers' policies at different times. The policy applies here instead.
+ */
+export async function listBacklogs(
+  context: StandbyContext,
+  primary: BrokerId,
+  { until, foldedBy, ...timeLimit }: TimeLimit & Pick<Selection, "until" | "foldedBy">,
+): Promise<Backlog[]> {
+  const now = context.clock();
+  const backlogs = (await readIndexes(context.objects, primary)).map((index) => {
+    const destination = toDestination(index.destination);
+    const selection = {
+      since: Math.max(findStartTime(timeLimit, destination), getExpiryTime(now)),
+      until,
+      foldedBy,
+      takesClientCopies: takesClientCopies(context, primary, destination, index),
+    };
+    const pages = isProtected(context, primary, destination) ? index.pages : [];
+    const candidates = pages.filter((page) => matchPage(page, selection) !== "none");
+    return { primary, index, selection, pages: candidates, timeLimit };
+  });
+  const toSortKey = ({ index }: Backlog) => `${isFifoName(index.destination)}${index.destination}`;
+  return backlogs.sort((a, b) => (toSortKey(a) < toSortKey(b) ? -1 : 1));
+}
+
+export function isProtected(
+  { broker: { config } }: StandbyContext,
+  primary: BrokerId,
+  destination: Destination,
+): boolean {
+  return findStandby(config, primary, destination)?.broker === config.broker;
+}
+
+/** A client's copy counts if the queue is in `sync` mode, or was so while a copy lasts. */
+export function takesClientCopies(
+  { broker, clock }: StandbyContext,
+  primary: BrokerId,
+  destination: Destination,
+  index: QueueIndex | undefined,
+): boolean {
+  const wasSync = (index?.syncAt ?? 0) >= getExpiryTime(clock());
+  return wasSync || findStandby(broker.config, primary, destination)?.mode === "sync";
+}
+
+/** Reads only the pages that are partly selected. */
+export async function countBacklog(context: StandbyContext, backlog: Backlog): Promise<JobCount> {
+  const { primary, index, selection, pages, timeLimit } = backlog;
+  let total = 0;
+  let oldestAt = Number.POSITIVE_INFINITY;
+  const add = (count: number, at: number): void => {
+    total += count;
+    oldestAt = Math.min(oldestAt, at);
+  };
+  const isWhole = (page: PageSummary): boolean => matchPage(page, selection) === "all";
+  for (const page of pages.filter(isWhole)) add(page.open, page.oldestAt);
+  const partial = pages.filter((page) => !isWhole(page));
+  for await (const stays of readStays(context, { ...backlog, pages: partial }))
+    for (const { at } of stays) add(1, at);
+
+  const now = context.clock();
+  const isPlain = !hasReceipts(index, now);
+  const destination = toDestination(index.destination);
+  const skipped = Math.max(0, countOpenStays(index, now) - total);
+  const isLimited = findStartTime(timeLimit, destination) > 0;
+  const beforeSince = isLimited && isProtected(context, primary, destination) ? skipped : 0;
+  const needsSince =
+    isPlain &&
+    total > 0 &&
+    !isLimited &&
+    timeLimit.since !== "all" &&
+    hasDeclaredConsumer(context, backlog);
+  return {
+    destination: index.destination,
+    total,
+    sent: 0,
+    skipped,
+    ...(typeof timeLimit.since === "number" && { beforeSince }),
+    ...(total > 0 && { oldestAt }),
+    hasReceipts: !isPlain,
+    ...(needsSince && { needsSince }),
+  };
+}
+
+function hasDeclaredConsumer({ broker }: StandbyContext, { primary, index }: Backlog): boolean {
+  const config = broker.config.primaries?.find((other) => other.broker === primary);
+  return config?.declaredConsumers.includes(index.destination) ?? false;
+}
+
+/** Yields the selected stays of a few pages at a time. */
+export async function* readStays(
+  { objects, identity }: StandbyContext,
+  { primary, index, selection, pages }: Backlog,
+): AsyncGenerator<Stay[]> {
+  const keys = getDestinationKeys(primary, index.destination, identity.hash);
+  const read = async ({ page }: PageSummary): Promise<Stay[]> =>
+    selectStays((await readJson<OpenPage>(objects, keys.openPage(page))) ?? {}, selection);
+  const limits = { maxItems: 1_000, maxWeight: 20_000, weigh: ({ open }: PageSummary) => open };
+  for (const batch of toBatches(pages, limits)) yield (await Promise.all(batch.map(read))).flat();
+}
+
+/**
+ * Returns the start of a FIFO backlog in order: about `limit` stays, to bound the memory of a step.
+ * No stay that it leaves out precedes one of them.
+ */
+export async function readOrderedStays(
+  context: StandbyContext,
+  backlog: Backlog,
+  limit = 200_000,
+): Promise<{ readonly stays: readonly Stay[]; readonly isWhole: boolean }> {
+  let stays: Stay[] = [];
+  let precedes: ((stay: Stay) => boolean) | undefined;
+  for await (const more of readStays(context, backlog)) {
+    if (stays.length >= limit) precedes ??= createPrecedenceTest(stays);
+    stays = stays.concat(precedes ? more.filter(precedes) : more);
+  }
+  return { stays: orderGroups(stays), isWhole: precedes === undefined };
+}

@@ -1,0 +1,137 @@
+import type { DestinationKey } from "../../../destination/destination.ts";
+import type { Stored } from "../../../ports/state.ts";
+import { findCountKey } from "../../../standby/job-counts.ts";
+import type { JobRecord, JobRequest, JobState } from "../../../standby/jobs.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
+import { jobRows } from "../../state/rows.ts";
+import { foldJournal } from "../journal/fold.ts";
+import type { KeepLease } from "../lease.ts";
+import type { StandbyContext } from "../ports.ts";
+import type { SendReport } from "./send.ts";
+
+const saveIntervalMs = 1_000;
+/** A record is delayed for up to 9 seconds, and Lambda holds it for up to 20 to fill a batch. */
+const maxRecordDelayMs = 30_000;
+const minPatienceMs = 5_000;
+
+/** The job that one step works on. `save` writes its changes to the job's row. */
+export class Job<Request extends JobRequest = JobRequest> {
+  readonly context: StandbyContext;
+  readonly request: Request;
+  record: JobRecord;
+  readonly #keep: KeepLease;
+  #revision: number;
+
+  constructor(context: StandbyContext, row: Stored<JobRecord>, keep: KeepLease) {
+    const { why: _lastError, ...record } = row.value;
+    this.context = context;
+    this.request = record.request as Request;
+    this.record = record;
+    this.#keep = keep;
+    this.#revision = row.revision;
+  }
+
+  get state(): JobState {
+    return this.record.state ?? {};
+  }
+
+  update(changes: Partial<JobRecord>): void {
+    this.record = { ...this.record, ...changes };
+  }
+
+  remember(changes: JobState): void {
+    this.update({ state: { ...this.state, ...changes } });
+  }
+
+  /** Lets the next `waitForQueues` start afresh. */
+  resetWait(): void {
+    const { wait: _wait, wasWaitOver: _over, ...state } = this.state;
+    this.update({ state });
+  }
+
+  finish(why: string | undefined = this.state.warning): void {
+    this.update({ phase: "done", ...(why !== undefined && { why }) });
+  }
+
+  addProgress(destination: DestinationKey, { sent, failures }: SendReport): void {
+    const key = findCountKey(this.record.destinations, destination);
+    const destinations = this.record.destinations.map((count) => {
+      if (count.destination !== key) return count;
+      const failed = (count.failed ?? 0) + failures.length;
+      return { ...count, sent: count.sent + sent.length, ...(failed > 0 && { failed }) };
+    });
+    this.update({ destinations });
+    if (failures.length > 0)
+      this.remember({ warning: `some messages of ${destination} cannot be sent (${failures[0]})` });
+  }
+
+  async save(): Promise<void> {
+    const { stateStore, clock } = this.context;
+    await this.#keep();
+    this.update({ updatedAt: clock() });
+    const previous = { revision: this.#revision };
+    this.#revision = await jobRows(stateStore).write(this.request.id, this.record, previous);
+  }
+
+  async saveIfDue(): Promise<void> {
+    if (this.context.clock() - this.record.updatedAt >= saveIntervalMs) await this.save();
+  }
+}
+
+/** Returns true, and sets the time in `field`, once the pages have the journal queues' records. */
+export async function flushJournal(
+  job: Job,
+  field: "flushedAt" | "topicsFlushedAt" = "flushedAt",
+): Promise<boolean> {
+  if (job.state[field] !== undefined) return true;
+  const { context, request } = job;
+  const own = getLocalAddresses(context.broker.config, context.identity.hash);
+  const queues = [
+    own.journalQueue(request.from, "broker"),
+    own.journalQueue(request.from, "client"),
+  ];
+  const left = await waitForQueues(job, queues);
+  if (left === undefined || !(await foldForJob(job))) return false;
+  const warning =
+    `${left} records were still in the journal queues. That is normal while ${request.from} is ` +
+    "running, or other brokers send to it. Otherwise check the event source mappings of function " +
+    own.standbyRole;
+  job.resetWait();
+  job.update({ state: { ...(left > 0 && { warning }), ...job.state, [field]: context.clock() } });
+  return true;
+}
+
+export async function foldForJob(job: Job): Promise<boolean> {
+  const result = await foldJournal(job.context, job.request.from, () => job.saveIfDue());
+  return result === "idle" || result === "done";
+}
+
+/**
+ * Checks queues once per step. Returns their message count when they are empty, or when it has
+ * stopped falling, because a running primary keeps filling them. Until then it returns `undefined`.
+ * No count ends the wait before it can include everything that was sent when the wait began, and
+ * where counts lag, two readings in a row must agree. The queues in `mustEmpty` get no time limit.
+ */
+export async function waitForQueues(
+  job: Job,
+  queues: readonly string[],
+  patienceMs: number = minPatienceMs,
+  mustEmpty: readonly string[] = [],
+): Promise<number | undefined> {
+  const { context, request } = job;
+  const counts = await Promise.all(queues.map((queue) => context.queues.count(queue)));
+  const count = counts.reduce((sum, each) => sum + each, 0);
+  const now = context.clock();
+  const previous = job.state.wait ?? { since: now, lowest: Number.MAX_SAFE_INTEGER, lowestAt: now };
+  const recordDelayMs = Math.min(context.depthLagMs, maxRecordDelayMs);
+  // A dry run only estimates, so it does not hold up the operator for the whole lag.
+  const isSettled = now - previous.since >= (request.isDryRun ? recordDelayMs : context.depthLagMs);
+  const hasFallen = isSettled && count < previous.lowest;
+  const wait = hasFallen ? { ...previous, lowest: count, lowestAt: now } : previous;
+  const hasStalled = now - wait.lowestAt >= recordDelayMs + patienceMs;
+  const isHeld = queues.some((queue, index) => mustEmpty.includes(queue) && counts[index] !== 0);
+  const isOver = isSettled && !isHeld && (count === 0 || hasStalled);
+  const isConfirmed = context.depthLagMs === 0 || (job.state.wait && job.state.wasWaitOver);
+  job.remember({ wait, wasWaitOver: isOver });
+  return isOver && isConfirmed ? count : undefined;
+}

@@ -1,0 +1,105 @@
+import type { BrokerConfig } from "../../../config/broker-config.ts";
+import type { ClaimKey, ClaimRecord } from "../../../delivery/claim.ts";
+import { getArrivalKey, getBatchKey, getRecordedKey } from "../../../delivery/claim-keys.ts";
+import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
+import { type DurableKey, getDurableId } from "../../../destination/durable-queue.ts";
+import type { BrokerId } from "../../../ids.ts";
+import type { Hash, Message } from "../../../message/message.ts";
+import type { SubscriptionRecord } from "../../../model/records.ts";
+import type { StateStore, Stored } from "../../../ports/state.ts";
+import { getSubscriptionQueue } from "../../../presence/durable.ts";
+import { type SubscriptionDefinition, toDefinition } from "../../../standby/subscriptions.ts";
+import { getSubscriptionId } from "../../control/subscriptions/diff.ts";
+import { durableRows, subscriptionRows } from "../../state/rows.ts";
+
+/** A durable subscription at the broker that receives recovered or moved messages. */
+export interface OwnSubscription extends SubscriptionDefinition {
+  /** The logical name of its queue. */
+  readonly queue: string;
+  /** When it was created. A declared one has 0. */
+  readonly madeAt: number;
+  /** The configuration declares it, so its reader may expect SNS envelopes. */
+  readonly isDeclared: boolean;
+  /** It is being removed or moved away. */
+  readonly isEnding: boolean;
+}
+
+export async function findOwnSubscription(
+  stateStore: StateStore,
+  { consumers }: BrokerConfig,
+  durable: DurableKey,
+): Promise<OwnSubscription | undefined> {
+  const id = getDurableId(durable);
+  const declared = consumers.find((each) => each.durable && getDurableId(each.durable) === id);
+  if (declared?.ownQueue !== undefined) {
+    const definition = toDefinition({ ...declared, durable });
+    return {
+      ...definition,
+      queue: declared.ownQueue,
+      madeAt: 0,
+      isDeclared: true,
+      isEnding: false,
+    };
+  }
+  const stored = (await durableRows(stateStore).read(id))?.value;
+  if (!stored) return undefined;
+  const { consumer, owner, madeAt, ending: isEnding = false } = stored;
+  const queue = getSubscriptionQueue(consumer);
+  return { ...toDefinition(consumer, owner), queue, madeAt, isDeclared: false, isEnding };
+}
+
+export interface DeliveryRecords {
+  readonly self: BrokerId;
+  readonly stateStore: StateStore;
+  readonly hash: Hash;
+  readClaim(key: ClaimKey): Promise<ClaimRecord<unknown> | undefined>;
+}
+
+/** The longest delay that AWS documents for a change of an SNS subscription. */
+const snsPropagationMs = 15 * 60_000;
+
+/**
+ * Returns a test for whether a subscription's queue has had a message that another broker held at
+ * `heldAt`. The feed and promotions record their deliveries under one key.
+ *
+ * SNS records none. A subscription that it serves has had a message only if this broker published it
+ * while SNS was certain to deliver. In doubt the answer is `unknown`: callers send and count those.
+ */
+export function createDeliveryTest(
+  { self, stateStore, hash, readClaim }: DeliveryRecords,
+  { queue, madeAt }: OwnSubscription,
+): (message: Message, heldAt: number) => Promise<"yes" | "no" | "unknown"> {
+  const id = getSubscriptionId({ to: "own-queue", queue });
+  const rows = new Map<DestinationKey, Promise<Stored<SubscriptionRecord> | undefined>>();
+  const isSettled = async (claim: ClaimRecord<unknown> | undefined): Promise<boolean> => {
+    if (claim?.state === "done") return true;
+    return claim?.batch !== undefined && (await readClaim(getBatchKey(claim.batch))) !== undefined;
+  };
+  return async (message, heldAt) => {
+    const recorded = await readClaim(getRecordedKey({ queue, madeAt }, message, hash));
+    if (await isSettled(recorded)) return "yes";
+    const topic = toDestinationKey(message.destination);
+    if (!rows.has(topic)) rows.set(topic, subscriptionRows(stateStore, topic).read(id));
+    const row = (await rows.get(topic))?.value;
+    if (!row || row.isRecorded) return "no";
+
+    const certainFrom = getCertainTime(row, madeAt);
+    // A message that is published here has no claim, and its producer's clock may be ahead.
+    if (message.brokerPath[0] === self) {
+      if (heldAt < madeAt) return "no";
+      return Math.min(message.timestamp, heldAt) >= certainFrom ? "yes" : "unknown";
+    }
+    const arrival = await readClaim(getArrivalKey(message, "inbound", message.destination));
+    if (!arrival || arrival.claimedAt < madeAt) return "no";
+    return arrival.claimedAt >= certainFrom && (await isSettled(arrival)) ? "yes" : "unknown";
+  };
+}
+
+/** Returns the time from which a subscription is certain to have had its topic's messages. */
+function getCertainTime(row: SubscriptionRecord, madeAt: number): number {
+  const { state, unwantedSince, doubtedFrom, effectiveAt } = row;
+  if (state !== "subscribed" || unwantedSince !== undefined || doubtedFrom !== undefined)
+    return Infinity;
+  // The row can outlast an earlier subscription with the same name.
+  return Math.max(effectiveAt, madeAt) + snsPropagationMs;
+}

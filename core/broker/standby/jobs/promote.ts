@@ -1,0 +1,285 @@
+import { mapConcurrently } from "../../../batches.ts";
+import { listLinkLanes } from "../../../config/fifo-lanes.ts";
+import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
+import { groupBy } from "../../../group-by.ts";
+import type { BrokerId } from "../../../ids.ts";
+import { takesOverHome } from "../../../link/home.ts";
+import {
+  findPromotionBetween,
+  getNextEpoch,
+  isForced,
+  isReplaying,
+  type Promotion,
+} from "../../../link/promotion.ts";
+import { describeCount, findCountKey, limitCounts } from "../../../standby/job-counts.ts";
+import {
+  cancelledReason,
+  hasRecoveredQueues,
+  type JobCount,
+  type JobRecord,
+  type JobRequest,
+} from "../../../standby/jobs.ts";
+import { findStartTime } from "../../../standby/selection.ts";
+import { reportFault } from "../../health/faults.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
+import { withLease } from "../lease.ts";
+import type { StandbyContext } from "../ports.ts";
+import { type Backlog, countBacklog, listBacklogs } from "./backlog.ts";
+import { flushJournal, foldForJob, type Job, waitForQueues } from "./job.ts";
+import { replayBacklog } from "./replay-backlog.ts";
+import {
+  countSubscriptions,
+  createSubscriptions,
+  noteCollecting,
+  recoverSubscriptions,
+} from "./subscriptions.ts";
+
+type PromoteJob = Job<Extract<JobRequest, { job: "promote" }>>;
+
+interface QueueFailure {
+  readonly destination: DestinationKey;
+  readonly error: unknown;
+}
+
+/** New FIFO messages wait this long after the last sign of a running replay. */
+const replayingMs = 5 * 60_000;
+const controlPatienceMs = 30_000;
+/** A copy that arrives after the promotion waits this long for its receipt. */
+const lateAgeMs = 30_000;
+
+/** Takes a promotion as far as it can go without waiting. */
+export async function advancePromotion(job: PromoteJob): Promise<void> {
+  if (job.record.phase === "flushing" && (await flushJournal(job))) await decide(job);
+  const { epoch } = job.state;
+  if (job.record.phase !== "sending" || epoch === undefined) return;
+
+  const { context, request } = job;
+  const { self } = context.identity;
+  const decision = { from: request.from, to: self, epoch };
+  const stored = findPromotionBetween(context.broker, request.from, self);
+  // A home moves back only with the primary, so it is then too late to cancel the replay.
+  const hasTakenHome = stored?.epoch === epoch && takesOverHome(context.broker, stored);
+  if (job.state.isCancelled && !hasTakenHome) return withdraw(job, decision, stored);
+  const current = stored && stored.epoch >= epoch ? stored : undefined;
+  if (current && !isTakeover(current, request.from))
+    return job.finish("a later promotion replaced this one, so its replay stopped");
+  if (job.state.hasRouted) return finishWithSubscriptions(job);
+  const replayingUntil = context.clock() + replayingMs;
+  if (replayingUntil - (current?.replayingUntil ?? 0) > 60_000)
+    await announce(context, { ...decision, replayingUntil });
+  // Until control has updated the views, dispatch could send the messages back to the primary.
+  if (!current || current.progress?.stage === "routing") return waitForControl(context, epoch);
+
+  // This write fails if an operator has cancelled the job since the step began.
+  if (!job.state.hasSent) await job.save();
+  // The subscriptions should exist before an overdue scheduled message is published.
+  const mayWait = !job.state.hasSent && context.clock() - epoch < controlPatienceMs;
+  if (mayWait && !(await createSubscriptions(job))) return;
+  const failures = job.state.hasSent ? [] : await sendBacklogs(job);
+  if (failures[0]) {
+    if (await mayReleaseFifo(job, current, failures)) await announce(context, decision);
+    throw failures[0].error;
+  }
+  // This lets two waits overlap. The subscriptions' stage repeats it, and reports its errors.
+  await noteCollecting(job).catch(() => {});
+  if (!job.state.hasSent || !(await waitForDispatch(job, current))) return;
+  await announce(context, decision);
+  job.resetWait();
+  job.remember({ hasRouted: true });
+  await finishWithSubscriptions(job);
+}
+
+/** Subscriptions come last, because they take longest, and the audit must have the link's arrivals. */
+async function finishWithSubscriptions(job: PromoteJob): Promise<void> {
+  if (job.state.isStopped || (await recoverSubscriptions(job))) job.finish();
+}
+
+function announce({ events, identity }: StandbyContext, promotion: Promotion): Promise<unknown> {
+  return events.send([{ to: identity.self, event: { event: "promotion", promotion } }]);
+}
+
+function waitForControl({ clock, identity }: StandbyContext, decidedAt: number): void {
+  if (clock() - decidedAt < controlPatienceMs) return;
+  throw new Error(`the control function of ${identity.self} has not applied the promotion yet`);
+}
+
+/** Control drops a cancelled decision. It may just have stored this one, so the job also ends it. */
+async function withdraw(
+  job: PromoteJob,
+  decision: Promotion,
+  stored: Promotion | undefined,
+): Promise<void> {
+  const { context } = job;
+  const { epoch } = decision;
+  if (stored && stored.epoch > epoch) return job.update({ phase: "refused", why: cancelledReason });
+  await announce(context, { ...decision, epoch: epoch + 1, isEnded: true });
+  waitForControl(context, epoch);
+}
+
+/** New FIFO messages need not wait for a standard queue that keeps failing. */
+async function mayReleaseFifo(
+  job: PromoteJob,
+  promotion: Promotion,
+  failures: readonly QueueFailure[],
+): Promise<boolean> {
+  if (failures.some(({ destination }) => isFifoName(destination))) return false;
+  if (!isReplaying(promotion, job.context.clock())) return false;
+  if (!(await waitForDispatch(job, promotion, { isFifoOnly: true }))) return false;
+  job.resetWait();
+  return true;
+}
+
+function isTakeover(promotion: Promotion, primary: BrokerId): boolean {
+  return isForced(promotion) && promotion.from === primary;
+}
+
+/** Counts the messages. The epoch is saved before it is announced, so every step uses the same. */
+async function decide(job: PromoteJob): Promise<void> {
+  const { context, request } = job;
+  if (!(await countSubscriptions(job))) return;
+  const counts = await countBacklogs(context, await listJobBacklogs(job));
+  // A misspelt name would otherwise repeat all the messages that it was meant to limit.
+  const isLimited = ({ destination }: JobCount): boolean =>
+    findStartTime(request, toDestination(destination)) > 0;
+  if (request.sinceFor !== undefined && !counts.some(isLimited)) {
+    const why = `--since-for ${request.sinceFor} matches no destination that has copies`;
+    return job.update({ phase: "refused", why });
+  }
+  const destinations = counts.filter(({ total, skipped }) => total + skipped > 0);
+  job.update({ destinations: limitCounts(destinations) });
+  if (request.isDryRun) return job.finish();
+  const { subscriptions = [], ...record } = job.record;
+  const unsure = [...destinations, ...subscriptions].filter(({ needsSince }) => needsSince);
+  if (unsure.length > 0) {
+    const why =
+      `the consumers of ${unsure.map(describeCount).join(", ")} send no ` +
+      "receipts, so consumed messages look unconsumed. Choose the copies with --since or --all";
+    return job.update({ phase: "refused", why });
+  }
+  // The subscriptions are counted again as their messages are sent.
+  job.record = record;
+  const previous = findPromotionBetween(context.broker, request.from, context.identity.self);
+  job.remember({ epoch: getNextEpoch(previous, context.clock()) });
+  job.update({ phase: "sending" });
+  await job.save();
+}
+
+function listJobBacklogs({ context, request, state }: PromoteJob): Promise<Backlog[]> {
+  const limits = { until: Number.POSITIVE_INFINITY, foldedBy: state.flushedAt ?? 0 };
+  return listBacklogs(context, request.from, { ...request, ...limits });
+}
+
+function countBacklogs(context: StandbyContext, backlogs: readonly Backlog[]): Promise<JobCount[]> {
+  return mapConcurrently(backlogs, 8, (backlog) => countBacklog(context, backlog));
+}
+
+/**
+ * Sends what is still open. Promotions of one primary take turns, so they do not send it twice.
+ * Returns the queues that failed, if it has been through all of them.
+ */
+async function sendBacklogs(job: PromoteJob): Promise<readonly QueueFailure[]> {
+  const { context, request } = job;
+  const recount = async (): Promise<Backlog[] | undefined> => {
+    if (!(await foldForJob(job))) return undefined;
+    const backlogs = await listJobBacklogs(job);
+    const left = groupBy(await countBacklogs(context, backlogs), ({ destination }) =>
+      findCountKey(job.record.destinations, destination),
+    );
+    const destinations = job.record.destinations.map(({ failed: _retried, ...count }) => {
+      const open = (left.get(count.destination) ?? []).reduce((sum, { total }) => sum + total, 0);
+      return {
+        ...count,
+        total: Math.max(count.total, open),
+        sent: Math.max(0, count.total - open),
+      };
+    });
+    job.update({ destinations });
+    return backlogs;
+  };
+  const result = await withLease(context, `replay|${request.from}`, async (keep) => {
+    const backlogs = await recount();
+    if (!backlogs) return [];
+    const failures: QueueFailure[] = [];
+    for (const backlog of backlogs.filter(({ pages }) => pages.length > 0)) {
+      const { destination } = backlog.index;
+      // A queue that keeps failing must not hold up the others.
+      const isWhole = await replayBacklog(context, backlog, "promoted", async (report) => {
+        job.addProgress(destination, report);
+        await Promise.all([keep(), job.saveIfDue()]);
+      }).catch((error: unknown) => failures.push({ destination, error }));
+      if (isWhole === false) return [];
+    }
+    if (failures.length === 0) job.remember({ hasSent: true });
+    return failures;
+  });
+  if (result !== "busy") return result;
+  await recount();
+  return [];
+}
+
+/** A primary that has confirmed the promotion keeps filling the inbound queues. */
+async function waitForDispatch(
+  job: PromoteJob,
+  promotion: Promotion,
+  { isFifoOnly = false } = {},
+): Promise<boolean> {
+  const { broker, identity } = job.context;
+  const own = getLocalAddresses(broker.config, identity.hash);
+  const queues = broker.config.connectors
+    .filter(({ from, to }) => from === promotion.from && to === promotion.to)
+    .flatMap((link) =>
+      listLinkLanes(link)
+        .filter((isFifo) => isFifo || !isFifoOnly)
+        .map((isFifo) => own.inboundQueue(link.from, link.name, isFifo)),
+    );
+  const isRunning = promotion.acknowledgedAt !== undefined;
+  // New messages of a queue with a home must not pass a replayed one, however long that takes.
+  const mustEmpty = takesOverHome(broker, promotion) ? queues.filter(isFifoName) : [];
+  const left = await waitForQueues(job, queues, isRunning ? undefined : replayingMs, mustEmpty);
+  // The warning of a job with failed messages says why they failed.
+  if (left && !isRunning && !job.record.destinations.some(({ failed }) => failed)) {
+    const warning = `${left} records still wait for dispatch in ${queues.join(" or ")}`;
+    job.remember({ warning });
+  }
+  return left !== undefined;
+}
+
+/** Returns the job that made the promotion in force, if it was forced. */
+export function findCurrentJob(
+  { broker, identity }: StandbyContext,
+  primary: BrokerId,
+  jobs: readonly JobRecord[],
+): JobRecord | undefined {
+  const promotion = findPromotionBetween(broker, primary, identity.self);
+  if (!promotion || !isTakeover(promotion, primary)) return undefined;
+  return jobs.find(
+    ({ request, state }) => request.from === primary && state?.epoch === promotion.epoch,
+  );
+}
+
+/** Replays the copies that arrive after a promotion, until the primary moves its messages itself. */
+export async function replayLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
+  const { request } = job;
+  const promotion = findPromotionBetween(context.broker, request.from, context.identity.self);
+  if (request.job !== "promote" || !hasRecoveredQueues(job)) return;
+  if (promotion?.acknowledgedAt !== undefined) return;
+  const now = context.clock();
+  const limits = { ...request, until: now - lateAgeMs, foldedBy: now };
+  await withLease(context, `replay|${request.from}`, async (keep) => {
+    const errors: unknown[] = [];
+    for (const backlog of await listBacklogs(context, request.from, limits))
+      await replayBacklog(context, backlog, "late", async ({ failures: [error] }) => {
+        await keep();
+        if (error === undefined) return;
+        const resource = backlog.index.destination;
+        const what = `cannot replay some copies from ${request.from}`;
+        await reportFault(
+          context.stateStore,
+          { id: `replay|${resource}`, what, resource, error },
+          now,
+        );
+      }).catch((error: unknown) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+  });
+}

@@ -1,0 +1,86 @@
+import { canForward } from "../../../config/connector-filter.ts";
+import { type Destination, toDestination } from "../../../destination/destination.ts";
+import { isFifo } from "../../../destination/fifo.ts";
+import type { BrokerId } from "../../../ids.ts";
+import type { Recovery } from "../../../message/message.ts";
+import { encodeEntry } from "../../../standby/record-format.ts";
+import type { Stay } from "../../../standby/selection.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
+import { readMessages, toStayBatches } from "../journal/read.ts";
+import { writeSegment } from "../journal/segment.ts";
+import type { StandbyContext } from "../ports.ts";
+import { type Backlog, readOrderedStays, readStays } from "./backlog.ts";
+import { type SendReport, sendCopies } from "./send.ts";
+
+/**
+ * Sends a backlog to this broker's inbound queue from the primary, where the audit drops what has
+ * arrived before. Returns false if it stopped early. Fold the journal before the next call.
+ *
+ * Crash window: stays are closed after the queue has accepted them. Otherwise they are sent again.
+ */
+export async function replayBacklog(
+  context: StandbyContext,
+  backlog: Backlog,
+  recovery: Recovery,
+  onBatch: (report: SendReport) => Promise<void>,
+): Promise<boolean> {
+  if (backlog.pages.length === 0) return true;
+  const destination = toDestination(backlog.index.destination);
+  const target = {
+    kind: "inbound",
+    queue: findInboundQueue(context, backlog.primary, destination),
+  } as const;
+  const replay = async (stays: readonly Stay[]): Promise<boolean> => {
+    for (const batch of toStayBatches(stays)) {
+      if (!context.hasTimeLeft()) return false;
+      const messages = await readMessages(context.objects, backlog.primary, batch);
+      const copies = batch.map((stay) => {
+        const message = messages.get(stay);
+        return [stay, message && { ...message, recovery }] as const;
+      });
+      const report = await sendCopies(context, target, copies);
+      await closeStays(context, backlog, report.sent);
+      await onBatch(report);
+      if (report.error) throw report.error;
+    }
+    return true;
+  };
+  if (isFifo(destination)) {
+    const { stays, isWhole } = await readOrderedStays(context, backlog);
+    return (await replay(stays)) && isWhole;
+  }
+  for await (const stays of readStays(context, backlog)) if (!(await replay(stays))) return false;
+  return true;
+}
+
+/** Prefers the link that the primary uses, so that its earlier FIFO messages are ahead. */
+function findInboundQueue(
+  { broker: { config }, identity }: StandbyContext,
+  primary: BrokerId,
+  destination: Destination,
+): string {
+  const links = config.connectors.filter(
+    ({ from, to, fifo }) =>
+      from === primary && to === config.broker && (fifo || !isFifo(destination)),
+  );
+  const link = links.find((other) => !other.removed && canForward(other, destination)) ?? links[0];
+  if (!link)
+    throw new Error(
+      `no link from ${primary} to ${config.broker} can carry ${destination.name}: ` +
+        `add one, and deploy ${config.broker}`,
+    );
+  const own = getLocalAddresses(config, identity.hash);
+  return own.inboundQueue(primary, link.name, isFifo(destination));
+}
+
+async function closeStays(
+  context: StandbyContext,
+  { primary, index: { destination } }: Backlog,
+  sent: readonly Stay[],
+): Promise<void> {
+  if (sent.length === 0) return;
+  const at = context.clock();
+  const stays = sent.map(({ name }) => name);
+  const body = encodeEntry({ kind: "receipt", destination, by: "broker", stays, at });
+  await writeSegment(context, primary, [{ writer: "broker", sentAt: at, body }]);
+}

@@ -1,0 +1,85 @@
+import { toBatches } from "../../../batches.ts";
+import type { DestinationKey } from "../../../destination/destination.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
+import { createPrecedenceTest, orderGroups } from "../../../standby/group-order.ts";
+import { getDestinationKeys, type Page } from "../../../standby/layout.ts";
+import type { Stay } from "../../../standby/selection.ts";
+import { readJson, toStayBatches } from "../journal/read.ts";
+import type { Job } from "./job.ts";
+
+/** A pass over the retained copies of one destination, whether or not they have a receipt. */
+export interface Scan<S extends Stay> {
+  readonly destination: DestinationKey;
+  readonly firstPage: number;
+  readonly lastPage: number;
+  /** The copies are sent to a FIFO queue. */
+  readonly isSentInOrder: boolean;
+  /** Must give the same stays in each step of the job, because the cursor counts them. */
+  select(page: Page): readonly S[] | Promise<readonly S[]>;
+  visit(stays: readonly S[]): Promise<void>;
+}
+
+/** A FIFO group takes one call per message, and a batch must not outlast the invocation. */
+const maxFifoBatch = 100;
+
+/** Continues from the job's cursor, and clears it at the end. Returns false if time ran out. */
+export async function scanCopies<S extends Stay>(job: Job, scan: Scan<S>): Promise<boolean> {
+  const start = job.state.cursor ?? { page: scan.firstPage, offset: 0 };
+  for await (const [page, stays] of readPages(job, scan, start.page)) {
+    let offset = page === start.page ? start.offset : 0;
+    const maxItems = scan.isSentInOrder ? maxFifoBatch : undefined;
+    for (const batch of toStayBatches(stays.slice(offset), maxItems)) {
+      if (!job.context.hasTimeLeft()) return false;
+      await scan.visit(batch);
+      offset += batch.length;
+      job.remember({ cursor: { page, offset } });
+      await job.saveIfDue();
+    }
+    job.remember({ cursor: { page: page + 1, offset: 0 } });
+    await job.saveIfDue();
+    if (stays.length === 0 && !job.context.hasTimeLeft()) return false;
+  }
+  const { cursor: _end, ...state } = job.state;
+  job.update({ state });
+  return true;
+}
+
+/** Reads several small pages at a time. */
+async function* readPages<S extends Stay>(
+  job: Job,
+  scan: Scan<S>,
+  firstPage: number,
+): AsyncGenerator<readonly [number, readonly S[]]> {
+  const { objects, identity } = job.context;
+  const keys = getDestinationKeys(job.request.from, scan.destination, identity.hash);
+  const read = async (page: number): Promise<readonly S[]> => {
+    const stored = await readJson<Page>(objects, keys.page(page));
+    return stored ? scan.select(stored) : [];
+  };
+  const readInOrder = async (page: number) =>
+    [page, await (isFifoName(scan.destination) ? readFifoPage(read, page) : read(page))] as const;
+
+  let startAfter = firstPage > 0 ? keys.page(firstPage - 1) : undefined;
+  for (;;) {
+    const listing = await objects.list(keys.pagePrefix, startAfter);
+    const pages = listing.objects
+      .map(({ key, bytes }) => ({ page: Number(key.slice(keys.pagePrefix.length)), bytes }))
+      .filter(({ page }) => page <= scan.lastPage);
+    const batches = toBatches(pages, { maxItems: 16, maxWeight: 1e6, weigh: ({ bytes }) => bytes });
+    for (const batch of batches)
+      yield* await Promise.all(batch.map(({ page }) => readInOrder(page)));
+    if (!listing.isTruncated || pages.length < listing.objects.length) return;
+    startAfter = listing.objects.at(-1)?.key;
+  }
+}
+
+/** A FIFO message moves to the previous page if it precedes a message of that page in its group. */
+async function readFifoPage<S extends Stay>(
+  read: (page: number) => Promise<readonly S[]>,
+  page: number,
+): Promise<S[]> {
+  const [previous, own, next] = await Promise.all([read(page - 1), read(page), read(page + 1)]);
+  const hasMoved = createPrecedenceTest(previous);
+  const moving = next.filter(createPrecedenceTest(own));
+  return orderGroups([...own.filter((stay) => !hasMoved(stay)), ...moving]);
+}

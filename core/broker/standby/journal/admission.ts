@@ -1,0 +1,109 @@
+import type { BrokerId } from "../../../ids.ts";
+import { getExpiryTime, getRefusedPrefix, type SegmentRecord } from "../../../standby/layout.ts";
+import { decodeRecord, encodeEntry } from "../../../standby/record-format.ts";
+import { clearFault, isOpen, reportFault } from "../../health/faults.ts";
+import { faultRows, readBrokerRecord } from "../../state/rows.ts";
+import type { StandbyContext, StandbyPorts } from "../ports.ts";
+import { readJson } from "./read.ts";
+import { writeSegment } from "./segment.ts";
+import { findEntryRefusal, isFromPeer } from "./trust.ts";
+
+/*
+ * A standby refuses the entries that their writer's link excludes. The writer may only have been
+ * deployed first, so the standby keeps them, and checks them again after its next deployment.
+ */
+
+interface SentRecord extends SegmentRecord {
+  readonly senderId?: string | undefined;
+}
+
+/** The fault lasts as long as the bucket keeps an object, because it makes maintenance look. */
+const refusalFaultMs = 16 * 24 * 3_600_000;
+
+/** Writes the permitted entries as one segment, and keeps and reports the others. Throws on failure. */
+export async function admitRecords(
+  ports: StandbyPorts,
+  primary: BrokerId,
+  records: readonly SentRecord[],
+): Promise<void> {
+  const needsCheck = ({ writer, senderId }: SentRecord): boolean =>
+    writer === "broker" && isFromPeer(primary, senderId);
+  if (!records.some(needsCheck)) return writeSegment(ports, primary, records);
+  const broker = await readBrokerRecord(ports.stateStore);
+  if (!broker) throw new Error("the state table has no configuration: deploy the stack again");
+
+  const admitted: SentRecord[] = [];
+  const refused: (SentRecord & { readonly why: string })[] = [];
+  for (const record of records) {
+    const entries = (needsCheck(record) && decodeRecord(record.body, record.writer)) || [];
+    const refusals = entries.map((entry) =>
+      findEntryRefusal(broker.config, primary, entry, record.senderId),
+    );
+    if (refusals.every((why) => why === undefined)) {
+      admitted.push(record);
+      continue;
+    }
+    for (const [index, entry] of entries.entries()) {
+      const why = refusals[index];
+      const single = { ...record, body: encodeEntry(entry) };
+      if (why === undefined) admitted.push(single);
+      else refused.push({ ...single, why });
+    }
+  }
+  await writeSegment(ports, primary, admitted);
+  if (!refused[0]) return;
+  const key = `${getRefusedPrefix(primary)}${broker.version}-${ports.newId()}`;
+  await ports.objects.write(key, JSON.stringify(refused));
+  await reportRefusal(ports, primary, refused[0].why);
+}
+
+/**
+ * Checks the entries that an earlier configuration refused, and ends the fault if none is left.
+ *
+ * Crash window: an object is deleted last, and the fold ignores repeated entries.
+ */
+export async function reviewRefused(context: StandbyContext, primary: BrokerId): Promise<void> {
+  const { stateStore, objects, broker, clock } = context;
+  const fault = await faultRows(stateStore).read(getFaultId(primary));
+  if (!fault || !isOpen(fault.value, clock())) return;
+  const prefix = getRefusedPrefix(primary);
+  const listing = await objects.list(prefix);
+  for (const { key } of listing.objects) {
+    if (key.startsWith(`${prefix}${broker.version}-`) || !context.hasTimeLeft()) continue;
+    const records = (await readJson<SentRecord[]>(objects, key)) ?? [];
+    await admitRecords(
+      context,
+      primary,
+      records.filter(({ sentAt }) => sentAt >= getExpiryTime(clock())),
+    );
+    await objects.delete(key);
+  }
+  if (listing.objects.length > 0) return;
+  await clearFault(stateStore, fault.id);
+  // Another invocation may have refused an entry since the listing.
+  if ((await objects.list(prefix)).objects.length > 0)
+    await reportRefusal(context, primary, "a link does not permit them");
+}
+
+async function reportRefusal(
+  { stateStore, clock }: StandbyPorts,
+  primary: BrokerId,
+  why: string,
+): Promise<void> {
+  const fault = {
+    id: getFaultId(primary),
+    what: `refused entries for the journal of ${primary}`,
+    resource: getRefusedPrefix(primary),
+    error:
+      `${why}. If the network file permits them, deploy this broker. Otherwise check their ` +
+      `sender, and delete ${getRefusedPrefix(primary)} in the journal's bucket.`,
+    graceMs: 0,
+    retryInMs: refusalFaultMs,
+  };
+  if (!(await reportFault(stateStore, fault, clock())))
+    throw new Error(`could not report that the standby ${fault.what}`);
+}
+
+function getFaultId(primary: BrokerId): string {
+  return `refused-entries|${primary}`;
+}

@@ -1,0 +1,74 @@
+import { mapConcurrently, toBatches } from "../../../batches.ts";
+import { groupBy } from "../../../group-by.ts";
+import type { BrokerId } from "../../../ids.ts";
+import type { Message } from "../../../message/message.ts";
+import type { ObjectStore } from "../../../ports/objects.ts";
+import { getCopiesKey, getIndexPrefix, type QueueIndex } from "../../../standby/layout.ts";
+import { decodeRecord } from "../../../standby/record-format.ts";
+import type { Stay } from "../../../standby/selection.ts";
+
+declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
+
+/** Reading this many unwanted bytes is quicker than another request. */
+const maxGapBytes = 16 * 1_024;
+
+export async function readJson<T>(objects: ObjectStore, key: string): Promise<T | undefined> {
+  const stored = await objects.read(key);
+  return stored && JSON.parse(stored.text);
+}
+
+async function* listKeys(
+  objects: ObjectStore,
+  prefix: string,
+  startAfter?: string,
+): AsyncGenerator<string> {
+  const listing = await objects.list(prefix, startAfter);
+  yield* listing.objects.map(({ key }) => key);
+  if (listing.isTruncated) yield* listKeys(objects, prefix, listing.objects.at(-1)?.key);
+}
+
+export async function readIndexes(objects: ObjectStore, primary: BrokerId): Promise<QueueIndex[]> {
+  const keys: string[] = [];
+  for await (const key of listKeys(objects, getIndexPrefix(primary))) keys.push(key);
+  const indexes = await mapConcurrently(keys, 32, (key) => readJson<QueueIndex>(objects, key));
+  return indexes.filter((index) => index !== undefined);
+}
+
+/** Splits stays into the batches that a job holds in memory. */
+export function toStayBatches<S extends Stay>(stays: readonly S[], maxItems = 2_000): S[][] {
+  return toBatches(stays, { maxItems, maxWeight: 16e6, weigh: ({ start, end }) => end - start });
+}
+
+/** Reads the messages of stays. The result lacks those whose copy is missing or damaged. */
+export async function readMessages(
+  objects: ObjectStore,
+  primary: BrokerId,
+  stays: readonly Stay[],
+): Promise<ReadonlyMap<Stay, Message>> {
+  const messages = new Map<Stay, Message>();
+  const decoder = new TextDecoder();
+  const reads = toRanges(stays).map(async ({ object, start, end, members }) => {
+    const bytes = await objects.readRange(getCopiesKey(primary, object), start, end);
+    if (!bytes) return;
+    for (const stay of members) {
+      const text = decoder.decode(bytes.subarray(stay.start - start, stay.end - start));
+      const [entry] = decodeRecord(text, "broker") ?? [];
+      if (entry?.kind === "copy") messages.set(stay, entry.message);
+    }
+  });
+  await Promise.all(reads);
+  return messages;
+}
+
+function toRanges(stays: readonly Stay[]) {
+  const ranges: { object: string; start: number; end: number; members: Stay[] }[] = [];
+  for (const [object, group] of groupBy(stays, (stay) => stay.object))
+    for (const stay of group.sort((a, b) => a.start - b.start)) {
+      const last = ranges.at(-1);
+      if (last?.object === object && stay.start - last.end <= maxGapBytes) {
+        last.end = stay.end;
+        last.members.push(stay);
+      } else ranges.push({ object, start: stay.start, end: stay.end, members: [stay] });
+    }
+  return ranges;
+}

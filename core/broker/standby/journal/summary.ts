@@ -1,0 +1,77 @@
+import type { BrokerId } from "../../../ids.ts";
+import type { JournalSummary } from "../../../standby/jobs.ts";
+import type { QueueIndex } from "../../../standby/layout.ts";
+import { getEntryTime, measureLag, type ReceivedEntry } from "../../../standby/received.ts";
+import { countOpenStays, hasReceipts } from "../../../standby/selection.ts";
+import { journalRows } from "../../state/rows.ts";
+import type { StandbyPorts } from "../ports.ts";
+import { deleteExpiredParkedReceipts } from "./parked-receipts.ts";
+import { readIndexes } from "./read.ts";
+
+/** A row has at most 400 KB, so it lists only the queues with the most open stays. */
+const maxListedQueues = 400;
+const hourMs = 3_600_000;
+
+/** Adds the result of a fold to the primary's `journal` row. */
+export async function addToSummary(
+  { stateStore, clock }: StandbyPorts,
+  primary: BrokerId,
+  indexes: readonly QueueIndex[],
+  entries: readonly ReceivedEntry[],
+): Promise<void> {
+  const rows = journalRows(stateStore);
+  const changed = new Set(indexes.map(({ destination }) => destination));
+  const copies = entries.filter(({ entry }) => entry.kind === "copy");
+  const lagMs = measureLag(copies);
+  for (;;) {
+    const stored = await rows.read(primary);
+    const { queues = [], lastCopyAt: before = 0, updatedAt = clock() } = stored?.value ?? {};
+    const lastCopyAt = copies.reduce((last, copy) => Math.max(last, getEntryTime(copy)), before);
+    const unchanged = queues.filter(({ destination }) => !changed.has(destination));
+    const summary: JournalSummary = {
+      updatedAt,
+      ...(lastCopyAt > 0 && { lastCopyAt }),
+      ...(lagMs !== undefined && { lagMs }),
+      queues: listQueues(indexes, clock(), unchanged),
+    };
+    if ((await rows.tryWrite(primary, summary, stored)) !== "conflict") return;
+  }
+}
+
+/** Marks the row as current. Once an hour it also applies the expiry of copies and receipts. */
+export async function refreshSummary(
+  { stateStore, objects, clock }: StandbyPorts,
+  primary: BrokerId,
+  isIdle: boolean,
+): Promise<void> {
+  const rows = journalRows(stateStore);
+  const stored = await rows.read(primary);
+  const { lagMs, ...previous } = stored?.value ?? { updatedAt: 0, queues: [] };
+  const now = clock();
+  const isNewHour = Math.floor(now / hourMs) !== Math.floor(previous.updatedAt / hourMs);
+  const summary: JournalSummary = {
+    ...previous,
+    updatedAt: now,
+    ...(!isIdle && lagMs !== undefined && { lagMs }),
+    ...(isNewHour && { queues: listQueues(await readIndexes(objects, primary), now) }),
+  };
+  await rows.tryWrite(primary, summary, stored);
+  if (isNewHour) await deleteExpiredParkedReceipts(stateStore, primary, now);
+}
+
+function listQueues(
+  indexes: readonly QueueIndex[],
+  now: number,
+  others: JournalSummary["queues"] = [],
+): JournalSummary["queues"] {
+  // A topic has open stays only while it has scheduled messages.
+  const listed = indexes.filter(
+    ({ destination, pages }) => destination.startsWith("queue://") || pages.length > 0,
+  );
+  const counted = listed.map((index) => ({
+    destination: index.destination,
+    open: countOpenStays(index, now),
+    hasReceipts: hasReceipts(index, now),
+  }));
+  return [...counted, ...others].sort((a, b) => b.open - a.open).slice(0, maxListedQueues);
+}

@@ -1,0 +1,127 @@
+import { findHomedQueue } from "../../config/homes.ts";
+import { listOutgoingConnectors } from "../../config/outgoing-connectors.ts";
+import { canCarryPromotion, findDemotion, listTakeovers } from "../../link/demotion.ts";
+import { getStageDeadline, isForced, isReplaying, type Promotion } from "../../link/promotion.ts";
+import type { Message } from "../../message/message.ts";
+import type { BrokerRecord } from "../../model/records.ts";
+import { getPlanLink, type Plan } from "../../routing/plan.ts";
+import type { DestinationView } from "../../routing/view.ts";
+import { hasSharedConsumers } from "../../routing/view.ts";
+import type { PlannedMessage, RoutableMessage } from "../dispatch/shared/types.ts";
+
+/**
+ * Marks a message from before this broker learnt of its forced demotion.
+ *
+ * @param queuedAt When SQS accepted the message. It covers a producer whose clock is ahead.
+ */
+export function markIfLate(broker: BrokerRecord, message: Message, queuedAt?: number): Message {
+  const demotion = findDemotion(broker, broker.config.broker, message.destination);
+  if (!demotion || !isForced(demotion) || message.recovery === "replayed") return message;
+  const { acknowledgedAt = 0 } = demotion;
+  const isLate = Math.min(message.timestamp, queuedAt ?? message.timestamp) <= acknowledgedAt;
+  return isLate ? { ...message, recovery: "late" } : message;
+}
+
+/**
+ * Marks a late message before it is routed. A returning primary can forward its messages before it
+ * learns of the promotion, so the promoted broker marks those when they arrive.
+ */
+export function markArrivalIfLate(broker: BrokerRecord, routable: RoutableMessage): Message {
+  const { message, inboundLink, sentAt, arrivedAt } = routable;
+  const isUnmarkedArrival = inboundLink && sentAt !== undefined && !message.recovery;
+  const isLate =
+    isUnmarkedArrival &&
+    listTakeovers(broker, message.destination).some(
+      (promotion) =>
+        isForced(promotion) &&
+        promotion.from === message.brokerPath.at(-1) &&
+        sentAt >= promotion.epoch &&
+        message.timestamp <= (promotion.acknowledgedAt ?? Number.POSITIVE_INFINITY),
+    );
+  if (isLate) return { ...message, recovery: "late" };
+  return markIfLate(broker, message, sentAt ?? arrivedAt);
+}
+
+/**
+ * Whether a forced promotion may have delivered the message at the standby. Only that broker can
+ * tell, so this one passes the message on even if it has expired since.
+ */
+export function mayBeRecovered(broker: BrokerRecord, { destination }: Message): boolean {
+  const demotion = findDemotion(broker, broker.config.broker, destination);
+  return demotion !== undefined && isForced(demotion);
+}
+
+/**
+ * Whether a promotion has replaced the route in a claim's plan.
+ * - A home has moved. On its old route, the rest of the message's group would overtake it.
+ * - A forced demotion has taken the link away. The standby may have replayed the message, and only
+ *   the standby can drop the repeat.
+ */
+export function isSupersededByPromotion(
+  storedPlan: Plan,
+  { message: { destination }, plan }: PlannedMessage,
+  broker: BrokerRecord,
+): boolean {
+  if (findHomedQueue(broker.config, destination))
+    return storedPlan.action !== "dead-letter" && getPlanLink(storedPlan) !== getPlanLink(plan);
+  const demotion = findDemotion(broker, broker.config.broker, destination);
+  return demotion !== undefined && isForced(demotion) && getPlanLink(storedPlan) !== undefined;
+}
+
+/**
+ * Orders a FIFO queue at the standby after a forced promotion: first the replayed messages, then
+ * those that waited here for the primary, then new ones. Returns undefined to route as usual.
+ */
+export function planBehindReplay(
+  broker: BrokerRecord,
+  routable: RoutableMessage,
+  view: DestinationView,
+  now: number,
+): Plan | undefined {
+  const { message, heldIn, sentAt } = routable;
+  const { destination } = message;
+  const reason = "behind-replay";
+  for (const promotion of listTakeovers(broker, destination).filter(isForced)) {
+    if (sentAt !== undefined && mustWaitAtSource(broker, message, promotion, now))
+      return { action: "retry", reason, destination };
+    const { from, to, progress } = promotion;
+    // The primary's messages are earlier than those it still had, so they stay at the front.
+    const isOwnBacklog = heldIn?.to === "queue" && message.brokerPath.at(-1) !== from;
+    if (progress?.stage !== "clearing" || !isOwnBacklog || hasSharedConsumers(view.candidates))
+      continue;
+    const back = listOutgoingConnectors(broker.config).find((connector) =>
+      canCarryPromotion(connector, { from: to, to: from }, destination),
+    );
+    if (back) return { action: "park", link: back.link, destination, reason };
+  }
+  return undefined;
+}
+
+/**
+ * Whether a message must still wait for a forced promotion's replay. For a queue with a home, that
+ * wait has no deadline, because the message would then overtake those that are not recovered yet.
+ */
+export function awaitsReplay(
+  { config }: BrokerRecord,
+  { destination }: Message,
+  promotion: Promotion,
+  now: number,
+): boolean {
+  return findHomedQueue(config, destination)
+    ? promotion.replayingUntil !== undefined
+    : isReplaying(promotion, now);
+}
+
+function mustWaitAtSource(
+  broker: BrokerRecord,
+  message: Message,
+  promotion: Promotion,
+  now: number,
+): boolean {
+  const hasDeadline = !findHomedQueue(broker.config, message.destination);
+  const isOverdue = hasDeadline && now >= getStageDeadline(promotion);
+  const stage = isOverdue ? "done" : promotion.progress?.stage;
+  if (message.brokerPath.at(-1) === promotion.from)
+    return stage === "routing" || stage === "clearing";
+  return stage !== "done" || awaitsReplay(broker, message, promotion, now);
+}

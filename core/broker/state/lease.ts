@@ -1,0 +1,58 @@
+import type { LeaseRecord } from "../../model/records.ts";
+import type { StateStore, Stored } from "../../ports/state.ts";
+import { leaseRows } from "./rows.ts";
+
+const leaseDurationMs = 10_000;
+
+export interface Lease {
+  release(): Promise<void>;
+  /**
+   * True if the previous lease expired unreleased. Its holder may write stale data until its
+   * invocation times out.
+   */
+  readonly isTakenOver: boolean;
+}
+
+/**
+ * Acquires a named lease, or returns undefined if another invocation holds it. The lease only
+ * avoids duplicate work. Correctness comes from conditional writes.
+ */
+export async function acquireLease(
+  stateStore: StateStore,
+  name: string,
+  now: number,
+): Promise<Lease | undefined> {
+  // Releasing a lease deletes its row, so the first write usually succeeds without a read.
+  return (
+    (await writeLease(stateStore, name, undefined, now)) ??
+    acquireLeaseIfExpired(stateStore, name, now)
+  );
+}
+
+/** Like `acquireLease`, but reads first. That is cheaper for a lease that is never released. */
+export async function acquireLeaseIfExpired(
+  stateStore: StateStore,
+  name: string,
+  now: number,
+): Promise<Lease | undefined> {
+  const previous = await leaseRows(stateStore).read(name);
+  if (previous && previous.value.until > now) return undefined;
+  return writeLease(stateStore, name, previous, now);
+}
+
+async function writeLease(
+  stateStore: StateStore,
+  name: string,
+  previous: Stored<LeaseRecord> | undefined,
+  now: number,
+): Promise<Lease | undefined> {
+  const rows = leaseRows(stateStore);
+  const revision = await rows.tryWrite(name, { until: now + leaseDurationMs }, previous);
+  // Another invocation took the lease first.
+  if (revision === "conflict") return undefined;
+  const release = async (): Promise<void> => {
+    // Writing `undefined` deletes the row, unless another invocation has taken over.
+    await rows.tryWrite(name, undefined, { revision });
+  };
+  return { release, isTakenOver: previous !== undefined };
+}
