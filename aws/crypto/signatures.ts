@@ -63,5 +63,7 @@ function buildTree(level: readonly string[]): Tree {
 
 /** At each level, `leafIndex >> height` is the leaf's ancestor and `^ 1` selects its sibling. */
 function getSiblingPath(leafIndex: number, tree: Tree): readonly string[] {
-  return tree.flatMap((level, height) => level[(leafIndex >> height) ^ 1] ?? []);
+  return tree
+    .map((level, height) => level[(leafIndex >> height) ^ 1])
+    .filter((sibling) => sibling !== undefined);
 }

@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import {
   ConditionalCheckFailedException,
   DeleteItemCommand,
@@ -53,7 +53,9 @@ export function createBatchingDynamoAudit<P>(options: AuditOptions): Audit<P> {
 
 /** Returns 96 random bits. Each claim stores two such ids for 15 days, so they are kept short. */
 export function createAuditId(): string {
-  return randomBytes(12).toString("base64url");
+  // Node caches entropy for UUIDs, but not for `randomBytes`. Two of the five groups have fixed bits.
+  const [first, second, , , last] = randomUUID().split("-");
+  return Buffer.from(`${first}${second}${last}`, "hex").toString("base64url");
 }
 
 /**

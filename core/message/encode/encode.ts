@@ -130,11 +130,9 @@ function encodeSigned(
   const signed = signHops(unsigned, signer, hash);
   return unsigned.map(({ message, body }, index) => {
     const { asAttributes, inHeader } = layOutAttributes(message, callerAttributes);
-    const header = {
-      ...signed[index],
-      ...buildBrokerFields(message),
-      ...buildJmsFields(message, inHeader),
-    };
+    const header = { ...signed[index] };
+    assignDefined(header, buildBrokerFields(message));
+    assignDefined(header, buildJmsFields(message, inHeader));
     return buildWireMessage(body, asAttributes, header, message.fairGroup);
   });
 }
@@ -194,7 +192,7 @@ function encodeUnsigned(
 function buildWireMessage(
   body: string,
   asAttributes: NativeAttributes,
-  header: { readonly traceHeader: string | undefined },
+  header: { readonly v?: number; readonly traceHeader?: string | undefined },
   fairGroup: string | undefined,
 ): WireMessage {
   const { traceHeader } = header;
@@ -205,6 +203,11 @@ function buildWireMessage(
     ...(traceHeader !== undefined && { traceHeader }),
     ...(fairGroup !== undefined && { fairGroup }),
   };
+}
+
+/** Most fields are undefined. Skipping them is faster than copying and serializing them. */
+function assignDefined(header: Record<string, unknown>, fields: Record<string, unknown>): void {
+  for (const name in fields) if (fields[name] !== undefined) header[name] = fields[name];
 }
 
 function omitDefault<T>(defaultValue: T, value: T | undefined): T | undefined {

@@ -126,9 +126,10 @@ export function parseBySchema(json: unknown): Header | Undecodable {
 
 /** Returns only the fields that producers may set. */
 export function pickJmsFields(header: Header): Pick<Header, keyof typeof jmsFields> {
-  return Object.fromEntries(
-    Object.entries(header).filter(([name]) => Object.hasOwn(jmsFields, name)),
-  );
+  const picked: Record<string, unknown> = {};
+  for (const name of Object.keys(header) as (keyof Header)[])
+    if (Object.hasOwn(jmsFields, name)) picked[name] = header[name];
+  return picked;
 }
 
 function isText(value: unknown): boolean {
