@@ -2,7 +2,7 @@ import type { DestinationKey } from "../../destination/destination.ts";
 import type { ControlEvent } from "../../model/events.ts";
 import type { BrokerRecord } from "../../model/records.ts";
 import { isDurable } from "../../presence/durable.ts";
-import { journalSubscriptions } from "../standby/copies/subscriptions.ts";
+import { journalSubscriptions } from "../standby/control.ts";
 import { ConflictError } from "../state/conflict.ts";
 import { readBrokerRecord } from "../state/rows.ts";
 import { restrictsConsumers } from "../trust/consumer-approvals.ts";

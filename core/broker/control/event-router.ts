@@ -4,11 +4,14 @@ import { getBacklogCounterName } from "../backlog/queues.ts";
 import { checkHandover, handleHandoverCount } from "../handover/control/check.ts";
 import { recordLateSend } from "../handover/control/start.ts";
 import { enableSchedule } from "../schedule/control.ts";
-import { checkSetAside, handleSetAsideDrained } from "../set-aside/check.ts";
-import { openSetAside } from "../set-aside/entries.ts";
-import { checkPromotion } from "../standby/promotion/check.ts";
-import { applyPromotion, remindPeer } from "../standby/promotion/decisions.ts";
-import { applyHomeMoveReport, checkHomeMove } from "../standby/promotion/home-move.ts";
+import { checkSetAside, handleSetAsideDrained, openSetAside } from "../set-aside/control.ts";
+import {
+  applyHomeMoveReport,
+  applyPromotion,
+  checkHomeMove,
+  checkPromotion,
+  remindPeer,
+} from "../standby/control.ts";
 import { findRefusal, type SentEvent } from "../trust/authorize.ts";
 import { restrictsConsumers } from "../trust/consumer-approvals.ts";
 import { getPrincipalId } from "../trust/sender.ts";

@@ -10,9 +10,10 @@ import type { CancellationStore } from "../../ports/cancellations.ts";
 import type { StateStore } from "../../ports/state.ts";
 import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
 import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
+import type { Wave } from "../dispatch/shared/source.ts";
 import { describeError } from "../health/faults.ts";
 import type { BrokerIdentity } from "../identity.ts";
-import type { CopyCollector } from "../standby/copies/collector.ts";
+import type { CopyCollector } from "../standby/dispatch.ts";
 import { findCancellation } from "./markers.ts";
 import { endScheduled, readScheduled } from "./store.ts";
 
@@ -24,23 +25,17 @@ export interface CancellationPorts {
 
 type Ports = CancellationPorts & { readonly copies?: CopyCollector | undefined };
 
-interface Arrivals {
-  readonly records: readonly TransportRecord[];
-  /** The decoded form of each record, in the same order. */
-  readonly arrivals: readonly Arrival[];
-}
-
 /**
  * Drops the cancelled messages of a wave, and passes all other records to `route`. Returns the
  * outcomes in the order of the records. A record whose marker cannot be read is retried.
  *
  * This precedes every claim, so a cancelled send does not use up its `deduplicationId`.
  */
-export async function routeUnlessCancelled<T extends Arrivals>(
+export async function routeUnlessCancelled(
   ports: Ports,
-  wave: T,
+  wave: Wave,
   now: number,
-  route: (wave: T) => Promise<readonly RecordOutcome[]>,
+  route: (wave: Wave) => Promise<readonly RecordOutcome[]>,
 ): Promise<readonly RecordOutcome[]> {
   if (!wave.arrivals.some(isScheduledArrival)) return route(wave);
   const results = await Promise.all(

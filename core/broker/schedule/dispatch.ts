@@ -17,25 +17,20 @@ import { type FetchedBodies, findBodyPlan } from "../dispatch/bodies/arrivals.ts
 import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
 import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
 import { encodeBatch } from "../dispatch/send/requests.ts";
+import type { Wave } from "../dispatch/shared/source.ts";
 import { describeError } from "../health/faults.ts";
-import type { CopyCollector } from "../standby/copies/collector.ts";
-import { noteUnparked } from "../standby/copies/stays.ts";
+import { type CopyCollector, noteForwarded } from "../standby/dispatch.ts";
 import { maxQueueDelayMs, type ResendPorts, resendToIngress } from "./resend.ts";
 import { endScheduled, readScheduled, type ScheduledRow, storeScheduled } from "./store.ts";
 import { postponeStorage, takeWriteBudget } from "./write-budget.ts";
+
+export { type CancellationPorts, routeUnlessCancelled } from "./cancelled.ts";
 
 interface SchedulingPorts extends ResendPorts {
   readonly counters: Counters;
   readonly events: EventSender;
   readonly fetchedBodies?: FetchedBodies | undefined;
   readonly copies?: CopyCollector | undefined;
-}
-
-interface Arrivals {
-  readonly broker: BrokerRecord;
-  readonly records: readonly TransportRecord[];
-  /** The decoded form of each record, in the same order. */
-  readonly arrivals: readonly Arrival[];
 }
 
 /** A message for one destination that is not due yet. */
@@ -51,11 +46,11 @@ interface Waiting {
  * A waiting message has no claim. If its record is redelivered, it waits twice under one id, and
  * the audit drops the second when it is due.
  */
-export async function routeWhenDue<T extends Arrivals>(
+export async function routeWhenDue(
   ports: SchedulingPorts,
-  wave: T,
+  wave: Wave,
   now: number,
-  route: (wave: T) => Promise<readonly RecordOutcome[]>,
+  route: (wave: Wave) => Promise<readonly RecordOutcome[]>,
 ): Promise<readonly RecordOutcome[]> {
   const { broker, records } = wave;
   const waiting = wave.arrivals.flatMap((arrival) =>
@@ -218,7 +213,7 @@ async function passOnIfDemoted(
   const group = toDestinationKey(destination);
   const [result] = await targets.sendBatch([{ target: { to: "link", link }, wire, group }]);
   if (result?.status !== "accepted") return undefined;
-  noteUnparked(copies, link, [message]);
+  noteForwarded(copies, link, [message]);
   const why = await copies.flush();
   if (why !== undefined) throw new Error(why);
   if (row) await endScheduled(stateStore, row, "moved");

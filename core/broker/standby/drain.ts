@@ -15,13 +15,12 @@ import type { RerouteResult } from "../dispatch/drain/types.ts";
 import type { IntakePorts } from "../dispatch/intake/intake.ts";
 import { planRoutes } from "../dispatch/plan/planner.ts";
 import { adviseOfMessages } from "../dispatch/send/advisories.ts";
-import { incrementBacklogCounters } from "../dispatch/send/backlog.ts";
 import { deliverMessages } from "../dispatch/send/deliver.ts";
 import { encodeBatch, requiresSend } from "../dispatch/send/requests.ts";
 import { createDecoder } from "../dispatch/shared/source.ts";
 import type { DeliveryOptions } from "../dispatch/shared/types.ts";
 import { keepBehindSetAside } from "../set-aside/routing.ts";
-import { toForwarded } from "./copies/stays.ts";
+import { toForwarded } from "./dispatch.ts";
 import { checkParkedReceipts } from "./journal/parked-receipts.ts";
 import { awaitsReplay, markIfLate } from "./routing.ts";
 
@@ -134,7 +133,6 @@ async function release(
     getClaimKey: ({ message }) => getArrivalKey(message, "inbound", message.destination),
     onRejection: "hold",
     setAsideCounters: ports.counters,
-    beforeSettle: (deliveries) => incrementBacklogCounters(ports.counters, deliveries),
     broker,
   };
   const delivered = await deliverMessages(ports, options, planned.filter(requiresSend), now);

@@ -1,13 +1,18 @@
 import { findHomedQueue } from "../../config/homes.ts";
 import { listOutgoingConnectors } from "../../config/outgoing-connectors.ts";
+import { findStandby } from "../../config/standby.ts";
+import { viewPropagationMs } from "../../config/timing.ts";
+import { isFifo } from "../../destination/fifo.ts";
 import { canCarryPromotion, findDemotion, listTakeovers } from "../../link/demotion.ts";
 import { getStageDeadline, isForced, isReplaying, type Promotion } from "../../link/promotion.ts";
 import type { Message } from "../../message/message.ts";
 import type { BrokerRecord } from "../../model/records.ts";
+import type { StateStore } from "../../ports/state.ts";
 import { getPlanLink, type Plan } from "../../routing/plan.ts";
-import type { DestinationView } from "../../routing/view.ts";
-import { hasSharedConsumers } from "../../routing/view.ts";
+import { type DestinationView, hasSharedConsumers } from "../../routing/view.ts";
+import { isRunning } from "../../standby/jobs.ts";
 import type { PlannedMessage, RoutableMessage } from "../dispatch/shared/types.ts";
+import { jobRows } from "../state/rows.ts";
 
 /**
  * Marks a message from before this broker learnt of its forced demotion.
@@ -124,4 +129,33 @@ function mustWaitAtSource(
   if (message.brokerPath.at(-1) === promotion.from)
     return stage === "routing" || stage === "clearing";
   return stage !== "done" || awaitsReplay(broker, message, promotion, now);
+}
+
+/** A subscription that cannot be recovered must not stop the topic's other subscribers for good. */
+const maxWaitMs = 30 * 60_000;
+
+/**
+ * Returns the FIFO topics whose subscriptions a promotion is still recovering. Their new messages
+ * wait in the feed. It reads the jobs only soon after a promotion or a change of the view.
+ */
+export async function findRecoveringTopics(
+  stateStore: StateStore,
+  views: readonly DestinationView[],
+  { config, promotions = [] }: BrokerRecord,
+  now: number,
+): Promise<readonly DestinationView[]> {
+  const isRecent = (epoch = -Infinity): boolean => now < epoch + maxWaitMs;
+  const wasPromoted = promotions.some(({ to, epoch }) => to === config.broker && isRecent(epoch));
+  const candidates = views
+    .filter(({ destination }) => isFifo(destination))
+    .filter(({ choosy }) => choosy?.some(({ madeAt }) => madeAt !== undefined))
+    // A view can show a recovered subscription before the cached record shows its promotion.
+    .filter(({ changedAt }) => wasPromoted || now < changedAt + viewPropagationMs);
+  if (candidates.length === 0) return [];
+  const primaries = (await jobRows(stateStore).list())
+    .filter(({ value: job }) => isRunning(job) && isRecent(job.state?.epoch))
+    .map(({ value: job }) => job.request.from);
+  return candidates.filter(({ destination }) =>
+    primaries.some((from) => findStandby(config, from, destination)?.broker === config.broker),
+  );
 }

@@ -12,12 +12,12 @@ import { deadLetterUndecodable } from "../dispatch/send/undecodable.ts";
 import { describeError, reportFault } from "../health/faults.ts";
 import { getLocalAddresses } from "../local-addresses.ts";
 import { ConflictError } from "../state/conflict.ts";
+import { withLease } from "../state/lease.ts";
 import { jobRows, readBrokerRecord } from "../state/rows.ts";
 import { Job } from "./jobs/job.ts";
 import { runLateReplay, scheduleLateReplays } from "./jobs/late-replays.ts";
 import { advancePromotion } from "./jobs/promote.ts";
 import { advanceReplay, findReplayRefusal } from "./jobs/replay.ts";
-import { withLease } from "./lease.ts";
 import type { StandbyContext, StandbyPorts } from "./ports.ts";
 
 /** A task starts a job, or runs its next step. */

@@ -12,7 +12,7 @@ import {
 } from "../../backlog/queues.ts";
 import { enableSchedule } from "../../schedule/control.ts";
 import { findScheduled } from "../../schedule/store.ts";
-import { checkRestoredSetAside } from "../../set-aside/restore.ts";
+import { checkRestoredSetAside } from "../../set-aside/control.ts";
 import {
   connectionRows,
   demandRootRow,

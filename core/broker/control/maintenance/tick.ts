@@ -16,8 +16,11 @@ import { listDueHandoverChecks } from "../../handover/control/start.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import { maintainSchedule, type SchedulePorts } from "../../schedule/control.ts";
 import { getSetAsideQueue } from "../../set-aside/targets.ts";
-import { type JournalPorts, journalSubscriptions } from "../../standby/copies/subscriptions.ts";
-import { listPromotionEvents } from "../../standby/promotion/events.ts";
+import {
+  type JournalPorts,
+  journalSubscriptions,
+  listPromotionEvents,
+} from "../../standby/control.ts";
 import { acquireLeaseIfExpired } from "../../state/lease.ts";
 import {
   connectionRows,

@@ -3,8 +3,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import type { BacklogReader, BacklogRecord } from "../../../ports/queues.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
 import { isFifoBacklog } from "../../backlog/queues.ts";
-import { createCollector } from "../../standby/copies/collector.ts";
-import { decodeQueueMessages, noteResent } from "../../standby/copies/stays.ts";
+import { createCollector, finishDrainedCopies } from "../../standby/dispatch.ts";
 import { keepResentBodies } from "../bodies/resent.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import {
@@ -139,14 +138,10 @@ async function drainBatch(ports: DrainPorts, drain: Drain): Promise<boolean> {
   drain.unmatched.add(staying);
 
   const finished = [...moved, ...renewed];
-  if (copies) {
-    const messages = decodeQueueMessages(ports.identity, broker, request.queue, finished);
-    noteResent(copies, request.queue, messages);
+  if ((await finishDrainedCopies(batchPorts, broker, request.queue, finished)) !== undefined) {
     // The records reappear after their visibility timeout, as they do after a crash.
-    if ((await copies.flush()) !== undefined) {
-      progress.failed = true;
-      return false;
-    }
+    progress.failed = true;
+    return false;
   }
   await ports.backlogReader.remove(request.queue, finished);
   if (ports.bodies)

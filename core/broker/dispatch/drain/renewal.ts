@@ -81,6 +81,7 @@ async function renewWithClaims(
     {
       getClaimKey: createClaimKeyResolver(queue),
       onRejection: "leave-always",
+      isCounted: true,
       broker,
     },
     due.flatMap(({ planned }) => (planned ? [planRenewal(queue, planned)] : [])),

@@ -9,13 +9,12 @@ import type { BacklogRecord } from "../../../ports/queues.ts";
 import type { BacklogQueue, DrainableQueue, SetAsideQueue } from "../../../routing/plan.ts";
 import { getBacklogKey } from "../../backlog/queues.ts";
 import { needsRouting, resendSetAside } from "../../set-aside/drain.ts";
-import { notePlans } from "../../standby/copies/stays.ts";
+import { notePlans } from "../../standby/dispatch.ts";
 import { recoverParked } from "../../standby/drain.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
-import { incrementBacklogCounters } from "../send/backlog.ts";
 import { deliverMessages } from "../send/deliver.ts";
 import { getPlanTarget, requiresSend } from "../send/requests.ts";
 import { deliverRun, planRun } from "../send/run.ts";
@@ -120,12 +119,12 @@ async function rerouteBacklog(
     messages.map((routable) => forwardIfComposite(ports, broker.config, routable, now)),
   );
   const planned = await planRoutes(ports, forwarded.flat(), broker, now);
-  if (ports.copies) notePlans(ports.copies, messages, planned);
+  notePlans(ports.copies, messages, planned);
   const getClaimKey = createClaimKeyResolver(queue);
   const leaving = planned
     .filter((entry) => requiresSend(entry) && !staysInQueue(queue, entry))
     .map(resetRenewalCount);
-  const options = createDeliveryOptions(ports, broker, queue);
+  const options = createDeliveryOptions(broker, queue);
   const delivered = await deliverMessages(ports, options, leaving, now);
   const results = new Map(leaving.map((entry, index) => [getClaimKey(entry), delivered[index]]));
   await adviseOfMessages(ports, broker, planned, delivered, now);
@@ -134,6 +133,7 @@ async function rerouteBacklog(
     const parts = planned
       .filter(({ ref }) => ref === record.ref)
       .map((entry) => toRerouteResult(record, entry, results.get(getClaimKey(entry)), now));
+    // A composite has one part for each target. Its record stays until all of them have moved.
     return (
       parts.find(({ status }) => status !== "moved") ?? parts[0] ?? { record, status: "stays" }
     );
@@ -152,7 +152,7 @@ async function rerouteRun(
   const messages = decodeRecords(ports, broker, queue, records);
   const planned = await planRun(ports, records, messages, broker, now);
   if (planned.some((entry) => staysInQueue(queue, entry))) return [];
-  const options = createDeliveryOptions(ports, broker, queue);
+  const options = createDeliveryOptions(broker, queue);
   const run = planned.map(resetRenewalCount);
   const delivered = await deliverRun(ports, options, run, now, hasTimeLeft);
   await adviseOfMessages(ports, broker, [], delivered, now);
@@ -170,29 +170,15 @@ function decodeRecords(
   const decode = createDecoder({ kind: "backlog", queue }, identity, broker);
   return records.flatMap((record): RoutableMessage[] => {
     const arrival = decode(record);
+    if (arrival.arrival !== "message") return [];
     // A set-aside message is newer than the backlog, so it is routed like a new arrival.
-    if (queue.to === "set-aside" && arrival.arrival === "message") return [arrival];
-    return arrival.arrival === "message"
-      ? splitByDestination(arrival).map((routable) => ({
-          ...routable,
-          arrivedAt: record.sentAt,
-          ...(queue.to !== "set-aside" && { heldIn: queue }),
-        }))
-      : [];
+    if (queue.to === "set-aside") return [arrival];
+    return splitByDestination({ ...arrival, arrivedAt: record.sentAt, heldIn: queue });
   });
 }
 
-function createDeliveryOptions(
-  { counters }: IntakePorts,
-  broker: BrokerRecord,
-  queue: RoutedQueue,
-): DeliveryOptions {
-  return {
-    getClaimKey: createClaimKeyResolver(queue),
-    onRejection: "leave",
-    beforeSettle: (deliveries) => incrementBacklogCounters(counters, deliveries),
-    broker,
-  };
+function createDeliveryOptions(broker: BrokerRecord, queue: RoutedQueue): DeliveryOptions {
+  return { getClaimKey: createClaimKeyResolver(queue), onRejection: "leave", broker };
 }
 
 /**

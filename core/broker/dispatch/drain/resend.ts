@@ -15,7 +15,7 @@ import type { BacklogRecord } from "../../../ports/queues.ts";
 import type { SendRequest } from "../../../ports/send.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
 import { rejectedRetryMs } from "../../backlog/check-events.ts";
-import { decodeQueueMessages, noteUnparked } from "../../standby/copies/stays.ts";
+import { noteUnparked } from "../../standby/dispatch.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { acquireRateSlots } from "../plan/rates.ts";
 import { getParkedFifoOrdering } from "../send/ordering.ts";
@@ -54,11 +54,8 @@ export async function resendToLink(
   const selectWithinRate = (record: BacklogRecord, index: number) =>
     retryTimes[index] === undefined ? toRequest(record, index) : undefined;
   const sendResults = await mapSelected(records, selectWithinRate, targets.sendBatch);
-  if (ports.copies) {
-    const sent = records.filter((_, index) => sendResults[index]?.status === "accepted");
-    const queue = { to: "undelivered", ...lane } as const;
-    noteUnparked(ports.copies, link, decodeQueueMessages(identity, broker, queue, sent));
-  }
+  const sent = records.filter((_, index) => sendResults[index]?.status === "accepted");
+  noteUnparked(ports, broker, { to: "undelivered", ...lane }, sent);
   const reflectsLinkHealth = records.every(
     ({ receiveCount }) => receiveCount <= maxReceivesForLinkFailure,
   );
@@ -95,10 +92,7 @@ export async function resendPack(
   const carrier = { ...first, id: packed.map(({ id }) => id).join() };
   const wire = encodePack(packed, toDestinationKey(destination));
   const [result] = await resendToLink(ports, broker, queue, [carrier], now, [wire]);
-  if (ports.copies && result?.status === "moved") {
-    const followers = decodeQueueMessages(ports.identity, broker, queue, packed.slice(1));
-    noteUnparked(ports.copies, queue.link, followers);
-  }
+  if (result?.status === "moved") noteUnparked(ports, broker, queue, packed.slice(1));
   return result ? packed.map((record) => ({ ...result, record })) : [];
 }
 

@@ -6,25 +6,26 @@ import type { Arrival } from "../../../message/decode/arrival.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import { unpackRecord } from "../../../message/pack.ts";
 import type { ControlEvent } from "../../../model/events.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
 import type { BodyStore } from "../../../ports/bodies.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Subscriptions } from "../../../ports/subscriptions.ts";
 import { reportOrderRisks } from "../../handover/dispatch/order-risks.ts";
-import { type CancellationPorts, routeUnlessCancelled } from "../../schedule/cancelled.ts";
-import { routeWhenDue } from "../../schedule/dispatch.ts";
+import {
+  type CancellationPorts,
+  routeUnlessCancelled,
+  routeWhenDue,
+} from "../../schedule/dispatch.ts";
 import { requireOpenSetAside } from "../../set-aside/dispatch.ts";
 import { keepBehindSetAside } from "../../set-aside/routing.ts";
 import { findSetAsideEntry } from "../../set-aside/targets.ts";
+import { createCollector, type JournalWritePorts } from "../../standby/dispatch.ts";
 import {
   finishCopies,
+  mergeRepeatedSends,
   noteArrivals,
+  relayReceipts,
   startUnlessEntriesFollow,
-} from "../../standby/copies/arrivals.ts";
-import { createCollector } from "../../standby/copies/collector.ts";
-import type { JournalWritePorts } from "../../standby/copies/ports.ts";
-import { relayReceipts } from "../../standby/copies/relay.ts";
-import { mergeRepeatedSends } from "../../standby/copies/repeats.ts";
+} from "../../standby/intake.ts";
 import { unscheduleIfExcluded } from "../../trust/arrivals.ts";
 import {
   applyFetchedBody,
@@ -36,7 +37,6 @@ import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage, withoutCopies } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
-import { incrementBacklogCounters } from "../send/backlog.ts";
 import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import { planFeedRuns } from "../send/feed-run.ts";
 import { requiresSend } from "../send/requests.ts";
@@ -49,6 +49,7 @@ import {
   findConsumerReport,
   getSourceName,
   type IntakeSource,
+  type Wave,
 } from "../shared/source.ts";
 import type {
   DeliveryOptions,
@@ -75,15 +76,6 @@ export interface IntakePorts extends PlanPorts, DeliveryPorts, CancellationPorts
   readonly bodies?: BodyStore;
   /** Set while a batch is processed. */
   readonly fetchedBodies?: FetchedBodies;
-}
-
-/** Records that are processed together: one of each FIFO group, or a run of one group. */
-interface Wave {
-  readonly source: IntakeSource;
-  readonly broker: BrokerRecord;
-  readonly records: readonly TransportRecord[];
-  /** The decoded form of each record, in the same order. */
-  readonly arrivals: readonly Arrival[];
 }
 
 /**
@@ -129,7 +121,7 @@ export async function dispatchBatch(
       onOutOfTime: retryOutOfTime,
     },
   ).then((routed) => [...routed, ...relayed]);
-  const outcomes = await (copies ? finishCopies(copies, unpacked, routing) : routing);
+  const outcomes = await finishCopies(copies, unpacked, routing);
   await flush();
   return records.map((record, index) => {
     const outcome =
@@ -151,7 +143,7 @@ async function dispatchWave(
 ): Promise<readonly RecordOutcome[]> {
   const decoded = await decodeWave(ports, source, records);
   return routeUnlessCancelled(ports, decoded, now, async (kept) => {
-    const wave = await mergeRepeats(ports, kept, now);
+    const wave = await mergeRepeatedSends(ports, kept, now);
     return routeWhenDue(ports, wave, now, (due) => routeWave(ports, due, now, isWholeBatch));
   });
 }
@@ -162,14 +154,12 @@ async function routeWave(
   now: number,
   isWholeBatch: boolean,
 ): Promise<readonly RecordOutcome[]> {
-  const { records } = wave;
-  const routed = await planWave(ports, wave, now);
+  const messages = listMessages(wave);
+  const routed = await planWave(ports, wave, messages, now);
   const ordered = await keepBehindSetAside(ports, routed, wave.broker, now);
   const planned = await reportOrderRisks(ports, ordered, now);
-  if (ports.copies) {
-    noteArrivals(ports.copies, ports.identity, wave, listMessages(wave), planned);
-    if (isWholeBatch) startUnlessEntriesFollow(ports.copies, planned);
-  }
+  noteArrivals(ports, wave, messages, planned);
+  if (isWholeBatch) startUnlessEntriesFollow(ports.copies, planned);
   const unsent = planned.filter((entry) => !requiresSend(entry));
   const needsNoSettle = createSettleExemption(wave, planned);
   const options = { ...createDeliveryOptions(ports, wave), needsNoSettle };
@@ -177,7 +167,7 @@ async function routeWave(
   const nonMessageResults = await handleNonMessages(ports, wave);
   await adviseOfMessages(ports, wave.broker, planned, results, now);
   await notifyControl(ports, wave.arrivals, unsent, results);
-  await reportFailingTargets(ports, records, results, now);
+  await reportFailingTargets(ports, wave.records, results, now);
   return toRecordOutcomes(wave, [...results, ...unsent], nonMessageResults);
 }
 
@@ -195,9 +185,9 @@ async function dispatchRun(
   // This source has only consumers' reports.
   if (source.kind === "exhausted") return [];
   if (records.some(({ ref }) => findBodyPlan(ports.fetchedBodies, ref))) return [];
-  const wave = await mergeRepeats(ports, await decodeWave(ports, source, records), now);
+  const wave = await mergeRepeatedSends(ports, await decodeWave(ports, source, records), now);
   const messages = listMessages(wave);
-  // Only a wave keeps its messages behind those that are set aside.
+  // A run skips `keepBehindSetAside`, so it would overtake the messages that are set aside.
   const destination = messages[0]?.message.destination;
   const to = destination?.kind === "topic" ? "topic" : "queue";
   if (destination && findSetAsideEntry(wave.broker, { to, destination })) return [];
@@ -209,7 +199,7 @@ async function dispatchRun(
   if (firstRun.length === 0) return [];
   const planned = runs.flat();
   if (!(await reportOrderRisks(ports, planned, now)).every(requiresSend)) return [];
-  if (ports.copies) noteArrivals(ports.copies, ports.identity, wave, firstRun, planned);
+  noteArrivals(ports, wave, firstRun, planned);
   const options = createDeliveryOptions(ports, wave);
   const deliveries = runs.map((run) => deliverRun(ports, options, run, now, hasTimeLeft));
   // After an error, no other run may go on sending once the invocation has ended.
@@ -237,15 +227,6 @@ async function decodeWave(
   return { source, broker, records, arrivals };
 }
 
-async function mergeRepeats(ports: IntakePorts, wave: Wave, now: number): Promise<Wave> {
-  const { source, records, arrivals } = wave;
-  if (!ports.copies || source.kind !== "ingress") return wave;
-  return {
-    ...wave,
-    arrivals: await mergeRepeatedSends(ports, ports.copies, records, arrivals, now),
-  };
-}
-
 function listMessages({ source, broker, records, arrivals }: Wave): readonly RoutableMessage[] {
   return records.flatMap((record, index) => {
     const arrival = arrivals[index];
@@ -261,13 +242,13 @@ function listMessages({ source, broker, records, arrivals }: Wave): readonly Rou
 
 async function planWave(
   ports: IntakePorts,
-  wave: Wave,
+  { source, broker }: Wave,
+  messages: readonly RoutableMessage[],
   now: number,
 ): Promise<readonly PlannedMessage[]> {
-  const { source, broker } = wave;
   const routables: RoutableMessage[] = [];
   const withoutBody: PlannedMessage[] = [];
-  for (const routable of listMessages(wave)) {
+  for (const routable of messages) {
     const plan = findBodyPlan(ports.fetchedBodies, routable.ref);
     if (plan) withoutBody.push({ ...routable, plan });
     else routables.push(routable);
@@ -313,7 +294,6 @@ function createDeliveryOptions(ports: IntakePorts, wave: Wave): DeliveryOptions 
     // If a link rejects a message, store it on this broker to be forwarded later.
     onRejection: "hold",
     setAsideCounters: ports.counters,
-    beforeSettle: (deliveries) => incrementBacklogCounters(ports.counters, deliveries),
     broker: wave.broker,
     unpackedRefs: new Set(wave.records.flatMap(({ ref, packRef }) => (packRef ? [ref] : []))),
   };

@@ -1,17 +1,10 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import { getArrivalKey, getCopyKey, getRecordedKey } from "../../../delivery/claim-keys.ts";
 import { isRedriven } from "../../../message/dead-letter.ts";
-import type { Arrival } from "../../../message/decode/arrival.ts";
-import type { Hash, TransportRecord } from "../../../message/message.ts";
+import type { Hash } from "../../../message/message.ts";
 import { getPlanLink } from "../../../routing/plan.ts";
-import type { IntakeSource } from "../shared/source.ts";
+import type { Wave } from "../shared/source.ts";
 import type { PlannedMessage } from "../shared/types.ts";
-
-interface Batch {
-  readonly source: IntakeSource;
-  readonly records: readonly TransportRecord[];
-  readonly arrivals: readonly Arrival[];
-}
 
 /**
  * A message that was redriven from a dead-letter queue is claimed in the audit table under its new
@@ -19,7 +12,7 @@ interface Batch {
  * duplicate.
  */
 export function createArrivalKeyResolver(
-  { source, records, arrivals }: Batch,
+  { source, records, arrivals }: Wave,
   hash: Hash,
 ): (planned: PlannedMessage) => ClaimKey {
   const redriven = arrivals.filter((arrival) => arrival.arrival === "message" && arrival.redriven);

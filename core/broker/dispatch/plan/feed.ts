@@ -8,7 +8,7 @@ import { listOnwardLinks, planFeed } from "../../../routing/feed.ts";
 import { getLinkLane, type Plan } from "../../../routing/plan.ts";
 import { minBacklogWaitMs } from "../../backlog/check-events.ts";
 import { type BacklogPorts, getBacklogKey } from "../../backlog/queues.ts";
-import { findRecoveringTopics } from "../../standby/promotion/recovering-topics.ts";
+import { findRecoveringTopics } from "../../standby/routing.ts";
 import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { readBlockers } from "./blockers.ts";
 import { attachDiagnosis } from "./diagnosis.ts";

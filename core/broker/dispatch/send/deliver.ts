@@ -10,10 +10,8 @@ import type { MessageSender } from "../../../ports/send.ts";
 import type { Counters } from "../../../ports/state.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import { awaitLateSendHandovers, reportLateSends } from "../../handover/dispatch/late-send.ts";
-import type { BrokerIdentity } from "../../identity.ts";
 import { createSetAsideRedirect, type SetAsideRedirect } from "../../set-aside/dispatch.ts";
-import type { CopyCollector } from "../../standby/copies/collector.ts";
-import { noteAccepted } from "../../standby/copies/stays.ts";
+import { type CollectorPorts, noteAccepted } from "../../standby/dispatch.ts";
 import { isSupersededByPromotion } from "../../standby/routing.ts";
 import type {
   DeliveryOptions,
@@ -21,12 +19,16 @@ import type {
   MessageDeliveryResult,
   PlannedMessage,
 } from "../shared/types.ts";
-import { BacklogCounterError, planBacklogChecks, recoverFromCounterError } from "./backlog.ts";
+import {
+  BacklogCounterError,
+  incrementBacklogCounters,
+  planBacklogChecks,
+  recoverFromCounterError,
+} from "./backlog.ts";
 import { chooseFallback, choosePlanAfterTakeover, parkDelivery } from "./fallback.ts";
 import { type SendLog, sendToTargets } from "./fan-out.ts";
 
-export interface DeliveryPorts {
-  readonly identity: BrokerIdentity;
+export interface DeliveryPorts extends CollectorPorts {
   readonly targets: MessageSender;
   readonly events: EventSender;
   readonly audit: Audit<Plan>;
@@ -34,8 +36,6 @@ export interface DeliveryPorts {
   /** Returns a random id, unique to the invocation. */
   newAttempt(): string;
   readonly handlerTimeoutMs: number;
-  /** Set while a batch is processed in a network that has a standby. */
-  readonly copies?: CopyCollector | undefined;
 }
 
 /**
@@ -120,21 +120,21 @@ function createStrategy(
     needsNoSettle: (delivery) => options.needsNoSettle?.(delivery) ?? false,
     beforeSettle: async (accepted) => {
       await reportLateSends(ports, accepted);
-      const uncounted = await runBeforeSettle(ports, options, accepted);
-      const uncopied = ports.copies && (await noteAccepted(ports.copies, ports.identity, accepted));
+      const uncounted = await countBacklogs(ports, options, accepted);
+      const uncopied = await noteAccepted(ports, accepted);
       if (!uncounted || !uncopied) return uncounted ?? uncopied;
       return { deliveries: [...uncounted.deliveries, ...uncopied.deliveries], why: uncopied.why };
     },
   };
 }
 
-async function runBeforeSettle(
-  { events, identity }: DeliveryPorts,
-  { beforeSettle }: DeliveryOptions,
+async function countBacklogs(
+  { counters, events, identity }: DeliveryPorts,
+  { isCounted }: DeliveryOptions,
   accepted: readonly MessageDelivery[],
 ): Promise<Unsettled | undefined> {
   try {
-    await beforeSettle?.(accepted);
+    if (!isCounted) await incrementBacklogCounters(counters, accepted);
     return undefined;
   } catch (error) {
     if (!(error instanceof BacklogCounterError)) throw error;

@@ -51,7 +51,7 @@ function getRouteKey({ plan, message }: PlannedMessage): string {
   return JSON.stringify(getPlanTarget(plan, message));
 }
 
-/** Only a wave keeps its messages behind those that are set aside for a subscriber. */
+/** A run skips `keepBehindSetAside`, so it must not serve a subscriber with set-aside messages. */
 function canJoinRun(broker: BrokerRecord, { plan }: PlannedMessage): boolean {
   if (plan.action !== "fan-out") return plan.action === "send" || plan.action === "park";
   return !plan.targets.some(

@@ -19,7 +19,6 @@ import type { Plan } from "../../../routing/plan.ts";
 import type { BrokerIdentity } from "../../identity.ts";
 import { type PlanPorts, planRoutes } from "../plan/planner.ts";
 import type { DeliveryOptions, PlannedMessage, RoutableMessage } from "../shared/types.ts";
-import { incrementBacklogCounters } from "./backlog.ts";
 import { type DeliveryPorts, deliverMessages } from "./deliver.ts";
 import { requiresSend } from "./requests.ts";
 
@@ -49,7 +48,6 @@ export async function notifyRequesters(
   const options: DeliveryOptions = {
     getClaimKey: ({ message }) => getCopyKey(message),
     onRejection: "hold",
-    beforeSettle: (deliveries) => incrementBacklogCounters(ports.counters, deliveries),
     broker,
   };
   try {

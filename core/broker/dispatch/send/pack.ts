@@ -10,7 +10,7 @@ import type { BrokerRecord } from "../../../model/records.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import type { SendRequest, SendResult } from "../../../ports/send.ts";
 import { getLinkLane } from "../../../routing/plan.ts";
-import { noteAccepted } from "../../standby/copies/stays.ts";
+import { noteAccepted } from "../../standby/dispatch.ts";
 import type {
   DeliveryOptions,
   MessageDelivery,
@@ -39,7 +39,7 @@ export async function deliverPack(
   now: number,
   hasTimeLeft: () => boolean,
 ): Promise<readonly MessageDeliveryResult[]> {
-  const { audit, copies, events, identity, targets } = ports;
+  const { audit, events, identity, targets } = ports;
   const [first] = run;
   const link = first && findPackLink(options.broker, first);
   if (!link || run.length < 2) return [];
@@ -51,8 +51,8 @@ export async function deliverPack(
   const sendTogether = async (claimed: readonly MessageDelivery[]): Promise<SendResult> => {
     const request = toPackRequest(first, claimed, wires.slice(0, claimed.length), identity.hash);
     const [result = missingResult] = await targets.sendBatch([request]);
-    if (!copies || result.status !== "accepted") return result;
-    const uncopied = await noteAccepted(copies, identity, deliveries.slice(0, claimed.length));
+    if (result.status !== "accepted") return result;
+    const uncopied = await noteAccepted(ports, deliveries.slice(0, claimed.length));
     return uncopied ? { status: "unknown", why: uncopied.why } : result;
   };
   const result = await deliverTogether(

@@ -44,6 +44,15 @@ export type IntakeSource = Exclude<Source, { readonly kind: "backlog" }>;
 /** Dispatch also polls the queue of pending copies, which holds journal records. */
 export type PolledSource = IntakeSource | { readonly kind: "pending-copies" };
 
+/** Records that are processed together: one of each FIFO group, or a run of one group. */
+export interface Wave {
+  readonly source: IntakeSource;
+  readonly broker: BrokerRecord;
+  readonly records: readonly TransportRecord[];
+  /** The decoded form of each record, in the same order. */
+  readonly arrivals: readonly Arrival[];
+}
+
 /** Returns the source's name for logs and dead letters. */
 export function getSourceName(source: Source): string {
   if (source.kind === "inbound") return `inbound ${source.link}`;

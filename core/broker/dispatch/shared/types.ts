@@ -70,11 +70,8 @@ export interface DeliveryOptions {
    * - `leave-always`: leave it in its source queue, even if it is too large.
    */
   readonly onRejection: "hold" | "leave" | "leave-always";
-  /**
-   * Runs after the targets have accepted these messages, and before the audit table records them as
-   * sent.
-   */
-  readonly beforeSettle?: (deliveries: readonly MessageDelivery[]) => Promise<void>;
+  /** The backlog counters already include these messages, because they stay in their queue. */
+  readonly isCounted?: true;
   /** Selects the accepted sends that the audit table need not record. By default it records all. */
   readonly needsNoSettle?: (sent: PlannedMessage) => boolean;
   /** Set if messages that a local target rejects may be set aside. FIFO ones are counted here. */

@@ -38,7 +38,7 @@ export function createCollector(
 
 /**
  * Collects the copies and receipts of one batch of records, so that each journal gets them in one
- * call. It ignores unprotected destinations. stays.ts decides which entries to add.
+ * call. It ignores unprotected destinations. Its callers decide which entries to add.
  */
 export class CopyCollector {
   readonly config: BrokerConfig;

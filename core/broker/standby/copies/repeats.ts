@@ -6,6 +6,7 @@ import { isDeduplicated } from "../../../message/deduplication.ts";
 import type { Message, TransportRecord } from "../../../message/message.ts";
 import { isExpired } from "../../../routing/expiry.ts";
 import type { DeliveryPorts } from "../../dispatch/send/deliver.ts";
+import type { Wave } from "../../dispatch/shared/source.ts";
 import type { CopyCollector } from "./collector.ts";
 
 /** The fields that name a stay and order it, and that differ between two sends of one id. */
@@ -18,16 +19,16 @@ type FirstSend = Pick<Message, "timestamp" | "position">;
  * A `sync` client has already copied the repeat under its own stay. That stay ends only after the
  * shared one has a copy, because the first send may be unprotected.
  *
- * @param arrivals The decoded form of each ingress record, in the same order.
  * @throws If the audit table is unavailable. The batch is then retried.
  */
-export function mergeRepeatedSends(
+export async function mergeRepeatedSends(
   ports: DeliveryPorts,
-  copies: CopyCollector,
-  records: readonly TransportRecord[],
-  arrivals: readonly Arrival[],
+  wave: Wave,
   now: number,
-): Promise<readonly Arrival[]> {
+): Promise<Wave> {
+  const { copies } = ports;
+  const { source, records, arrivals } = wave;
+  if (!copies || source.kind !== "ingress") return wave;
   const sends = arrivals.flatMap((each) => (each.arrival === "message" ? each.message : []));
   const merged = arrivals.map(async (arrival, index): Promise<Arrival> => {
     if (arrival.arrival !== "message" || arrival.redriven) return arrival;
@@ -42,7 +43,7 @@ export function mergeRepeatedSends(
     if (replaceStay(copies, message, original ?? first, !original)) copies.refs.add(ref);
     return { ...arrival, message: first };
   });
-  return Promise.all(merged);
+  return { ...wave, arrivals: await Promise.all(merged) };
 }
 
 /**

@@ -3,9 +3,9 @@ import type { Stored } from "../../../ports/state.ts";
 import { findCountKey } from "../../../standby/job-counts.ts";
 import type { JobRecord, JobRequest, JobState } from "../../../standby/jobs.ts";
 import { getLocalAddresses } from "../../local-addresses.ts";
+import type { KeepLease } from "../../state/lease.ts";
 import { jobRows } from "../../state/rows.ts";
 import { foldJournal } from "../journal/fold.ts";
-import type { KeepLease } from "../lease.ts";
 import type { StandbyContext } from "../ports.ts";
 import type { SendReport } from "./send.ts";
 

@@ -23,7 +23,7 @@ import {
 import { findStartTime } from "../../../standby/selection.ts";
 import { reportFault } from "../../health/faults.ts";
 import { getLocalAddresses } from "../../local-addresses.ts";
-import { withLease } from "../lease.ts";
+import { withLease } from "../../state/lease.ts";
 import type { StandbyContext } from "../ports.ts";
 import { type Backlog, countBacklog, listBacklogs } from "./backlog.ts";
 import { flushJournal, foldForJob, type Job, waitForQueues } from "./job.ts";

@@ -28,8 +28,8 @@ import {
   toDefinition,
 } from "../../../standby/subscriptions.ts";
 import { findSubscriptionBlockers } from "../../control/clients/readiness.ts";
+import { withLease } from "../../state/lease.ts";
 import { readIndexes, readJson, readMessages } from "../journal/read.ts";
-import { withLease } from "../lease.ts";
 import { isProtected, takesClientCopies } from "./backlog.ts";
 import { claimDeliveries } from "./delivery-claims.ts";
 import { flushJournal, type Job } from "./job.ts";

@@ -31,7 +31,7 @@ import {
   noteFirstReceipts,
 } from "../../../standby/subscriptions.ts";
 import { reportFault } from "../../health/faults.ts";
-import { type KeepLease, withLease } from "../lease.ts";
+import { type KeepLease, withLease } from "../../state/lease.ts";
 import type { StandbyContext } from "../ports.ts";
 import { publishParkedReceipts } from "./parked-receipts.ts";
 import { writeSegment } from "./segment.ts";

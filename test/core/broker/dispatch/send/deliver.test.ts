@@ -54,7 +54,7 @@ function deliveryOptions(onRejection: DeliveryOptions["onRejection"]): DeliveryO
   return {
     getClaimKey: ({ ref }) => ref,
     onRejection,
-    beforeSettle: async () => {},
+    isCounted: true,
     broker,
   };
 }

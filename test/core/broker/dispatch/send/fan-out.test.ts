@@ -39,7 +39,7 @@ function setUp(answers: Answers) {
     (sendRequest) => currentAnswers[nameOf(sendRequest)] ?? accepted,
   );
   let connectors: readonly NetworkConnector[] = world.config.connectors;
-  const options = { onRejection: "hold", beforeSettle: async () => {} } as const;
+  const options = { onRejection: "hold", isCounted: true } as const;
   const message = aMessage({ destination: prices });
   const deliver = async (...refs: readonly string[]) => {
     world.sentRequests.splice(0);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { finishCopies } from "../../../../core/broker/standby/copies/arrivals.ts";
 import type { CopyCollector } from "../../../../core/broker/standby/copies/collector.ts";
+import { finishCopies } from "../../../../core/broker/standby/intake.ts";
 import { aRecord } from "../../../support/a-message.ts";
 
 // A record can collect receives while it waits for a promotion.

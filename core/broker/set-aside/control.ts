@@ -21,6 +21,9 @@ import { drainRows } from "../state/rows.ts";
 import { closeSetAside, openSetAside, removeEntry, writeOpenEntry } from "./entries.ts";
 import { describeTarget, findSetAsideEntry, getTargetKey } from "./targets.ts";
 
+export { openSetAside } from "./entries.ts";
+export { checkRestoredSetAside } from "./restore.ts";
+
 /** An unused queue stays open for two of the longest redelivery delays. */
 const maxUnusedMs = 3_600_000;
 /** A drain moves this many messages in seconds, so newer ones can wait at their source. */

@@ -1,17 +1,22 @@
-import { toDestinationKey } from "../../../destination/destination.ts";
-import type { BrokerId, LinkId } from "../../../ids.ts";
-import type { Message, TransportRecord } from "../../../message/message.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
-import { type DrainableQueue, getPlanLink, type Plan } from "../../../routing/plan.ts";
-import { toOutgoingMessage } from "../../dispatch/send/requests.ts";
-import { createDecoder } from "../../dispatch/shared/source.ts";
-import type {
-  MessageDelivery,
-  PlannedMessage,
-  RoutableMessage,
-} from "../../dispatch/shared/types.ts";
-import type { BrokerIdentity } from "../../identity.ts";
-import type { CopyCollector } from "./collector.ts";
+import { toDestinationKey } from "../../destination/destination.ts";
+import type { BrokerId, LinkId } from "../../ids.ts";
+import type { Message, TransportRecord } from "../../message/message.ts";
+import type { BrokerRecord } from "../../model/records.ts";
+import { type DrainableQueue, getPlanLink, type Plan } from "../../routing/plan.ts";
+import { toOutgoingMessage } from "../dispatch/send/requests.ts";
+import { createDecoder } from "../dispatch/shared/source.ts";
+import type { MessageDelivery, PlannedMessage, RoutableMessage } from "../dispatch/shared/types.ts";
+import type { BrokerIdentity } from "../identity.ts";
+import type { CopyCollector } from "./copies/collector.ts";
+
+export { type CopyCollector, createCollector } from "./copies/collector.ts";
+export type { JournalWritePorts } from "./copies/ports.ts";
+
+export interface CollectorPorts {
+  readonly identity: BrokerIdentity;
+  /** Set while a batch is processed in a network that has a standby. Otherwise nothing is noted. */
+  readonly copies?: CopyCollector | undefined;
+}
 
 /*
  * Which stays dispatch opens and ends. Two rules cover every crash:
@@ -29,10 +34,11 @@ import type { CopyCollector } from "./collector.ts";
  * them. Ends the stays that routing ends.
  */
 export function notePlans(
-  copies: CopyCollector,
+  copies: CopyCollector | undefined,
   messages: readonly RoutableMessage[],
   planned: readonly PlannedMessage[],
 ): void {
+  if (!copies) return;
   for (const { ref, message, isCopy, plan, onwardLinks = [] } of planned) {
     for (const link of onwardLinks)
       if (copyForReceiver(copies, link, message)) copies.refs.add(ref);
@@ -60,10 +66,10 @@ export function needsCopy({ destination }: Message, plan: Plan | undefined): boo
  * settle. Returns the deliveries that must be retried, if that fails.
  */
 export async function noteAccepted(
-  copies: CopyCollector,
-  identity: BrokerIdentity,
+  { copies, identity }: CollectorPorts,
   accepted: readonly MessageDelivery[],
 ): Promise<{ readonly deliveries: readonly MessageDelivery[]; readonly why: string } | undefined> {
+  if (!copies) return undefined;
   const primaries = new Map<MessageDelivery, BrokerId>();
   for (const delivery of accepted) {
     const { plan, message } = delivery;
@@ -110,6 +116,17 @@ function copyDeadLetter(
 
 /** Notes parked records that their link has accepted. */
 export function noteUnparked(
+  { copies, identity }: CollectorPorts,
+  broker: BrokerRecord,
+  queue: Extract<DrainableQueue, { to: "undelivered" }>,
+  records: readonly TransportRecord[],
+): void {
+  if (!copies) return;
+  noteForwarded(copies, queue.link, decodeQueueMessages(identity, broker, queue, records));
+}
+
+/** Moves the stays of messages to the broker at the end of the link that has accepted them. */
+export function noteForwarded(
   copies: CopyCollector,
   link: LinkId,
   messages: readonly Message[],
@@ -122,21 +139,25 @@ export function noteUnparked(
 
 /**
  * Notes the messages that a drain is about to delete. Unless its stay has ended, such a message was
- * resent to a queue of this broker, where it can wait for another 14 days.
+ * resent to a queue of this broker, where it can wait for another 14 days. Returns an error text
+ * if an entry of the batch was lost. The drain must then keep the records.
  */
-export function noteResent(
-  copies: CopyCollector,
+export async function finishDrainedCopies(
+  { copies, identity }: CollectorPorts,
+  broker: BrokerRecord,
   queue: DrainableQueue,
-  messages: readonly Message[],
-): void {
-  for (const message of messages) {
+  records: readonly TransportRecord[],
+): Promise<string | undefined> {
+  if (!copies) return undefined;
+  for (const message of decodeQueueMessages(identity, broker, queue, records)) {
     copies.copy(copies.config.broker, message);
     if (queue.to === "undelivered") copyForReceiver(copies, queue.link, message);
   }
+  return copies.flush();
 }
 
 /** Returns the queue messages among the records of a drain. */
-export function decodeQueueMessages(
+function decodeQueueMessages(
   identity: BrokerIdentity,
   broker: BrokerRecord,
   queue: DrainableQueue,

@@ -1,35 +1,56 @@
-import { getDispatchBackOffSeconds } from "../../../delivery/back-off.ts";
-import type { Arrival } from "../../../message/decode/arrival.ts";
-import { decodeConsumed } from "../../../message/decode/decode.ts";
-import type { TransportRecord } from "../../../message/message.ts";
-import type { BrokerRecord } from "../../../model/records.ts";
-import { getPlanLink } from "../../../routing/plan.ts";
-import { listProtectingStays, type StayFields } from "../../../standby/stay.ts";
-import type { RecordOutcome } from "../../dispatch/intake/outcome.ts";
-import { toRetryStep } from "../../dispatch/intake/steps.ts";
-import type { IntakeSource } from "../../dispatch/shared/source.ts";
-import type { PlannedMessage, RoutableMessage } from "../../dispatch/shared/types.ts";
-import type { BrokerIdentity } from "../../identity.ts";
-import { findExcludingLink } from "../../trust/arrivals.ts";
-import type { CopyCollector } from "./collector.ts";
-import { isSameDestination, needsCopy, notePlans } from "./stays.ts";
+import { getDispatchBackOffSeconds } from "../../delivery/back-off.ts";
+import { decodeConsumed } from "../../message/decode/decode.ts";
+import type { TransportRecord } from "../../message/message.ts";
+import type { BrokerRecord } from "../../model/records.ts";
+import { getPlanLink } from "../../routing/plan.ts";
+import { decodeRelayed } from "../../standby/relay-format.ts";
+import { listProtectingStays, type StayFields } from "../../standby/stay.ts";
+import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
+import { toRetryStep } from "../dispatch/intake/steps.ts";
+import type { IntakeSource, Wave } from "../dispatch/shared/source.ts";
+import type { PlannedMessage, RoutableMessage } from "../dispatch/shared/types.ts";
+import type { BrokerIdentity } from "../identity.ts";
+import { findExcludingLink } from "../trust/arrivals.ts";
+import { isForeignBridge } from "../trust/sender.ts";
+import type { CopyCollector } from "./copies/collector.ts";
+import { type CollectorPorts, isSameDestination, needsCopy, notePlans } from "./dispatch.ts";
 
-interface Arrivals {
-  readonly source: IntakeSource;
-  readonly broker: BrokerRecord;
-  readonly records: readonly TransportRecord[];
-  /** The decoded form of each record, in the same order. */
-  readonly arrivals: readonly Arrival[];
+export { mergeRepeatedSends } from "./copies/repeats.ts";
+
+/**
+ * Adds the receipts that clients could not send to a standby to the batch's journal entries. They
+ * then wait with the pending copies. Returns the outcomes of their records, and the other records.
+ */
+export function relayReceipts(
+  copies: CopyCollector | undefined,
+  source: IntakeSource,
+  records: readonly TransportRecord[],
+): { readonly routable: readonly TransportRecord[]; readonly relayed: readonly RecordOutcome[] } {
+  const routable: TransportRecord[] = [];
+  const relayed: RecordOutcome[] = [];
+  for (const record of records) {
+    const receipts = source.kind === "ingress" && decodeRelayed(record);
+    if (!receipts || (copies && isForeignBridge(copies.config.broker, record.senderId))) {
+      routable.push(record);
+      continue;
+    }
+    // The standby trusts a broker's entries, so dispatch sets the time and all other fields itself.
+    for (const { kind, destination, by, stays } of receipts)
+      copies?.relay({ kind, destination, by, stays, at: record.sentAt });
+    copies?.refs.add(record.ref);
+    relayed.push({ ref: record.ref, action: "delete", steps: [] });
+  }
+  return { routable, relayed };
 }
 
 /** Copies the messages that dispatch has received, whatever their plans and the audit say. */
 export function noteArrivals(
-  copies: CopyCollector,
-  identity: BrokerIdentity,
-  { source, broker, records, arrivals }: Arrivals,
+  { copies, identity }: CollectorPorts,
+  { source, broker, records, arrivals }: Wave,
   messages: readonly RoutableMessage[],
   planned: readonly PlannedMessage[],
 ): void {
+  if (!copies) return;
   for (const { ref, message, inboundLink } of messages) {
     // Routing refuses such a message, but a promotion would deliver its copy.
     if (findExcludingLink(broker.config, inboundLink, message.destination)) continue;
@@ -53,13 +74,13 @@ export function noteArrivals(
  * saves billed time without a second call.
  */
 export function startUnlessEntriesFollow(
-  copies: CopyCollector,
+  copies: CopyCollector | undefined,
   planned: readonly PlannedMessage[],
 ): void {
   const mayAddEntries = ({ message, plan }: PlannedMessage): boolean =>
     message.destination.kind === "queue" &&
     (getPlanLink(plan) !== undefined || plan.action === "dead-letter");
-  if (!planned.some(mayAddEntries)) copies.start();
+  if (copies && !planned.some(mayAddEntries)) copies.start();
 }
 
 /**
@@ -67,10 +88,11 @@ export function startUnlessEntriesFollow(
  * copied are retried. The entries are written even after an error, as no retry repeats a receipt.
  */
 export async function finishCopies(
-  copies: CopyCollector,
+  copies: CopyCollector | undefined,
   records: readonly TransportRecord[],
   routing: Promise<readonly RecordOutcome[]>,
 ): Promise<readonly RecordOutcome[]> {
+  if (!copies) return routing;
   await Promise.allSettled([routing]);
   const why = await copies.flush();
   const outcomes = await routing;
