@@ -1,8 +1,9 @@
 // biome-ignore lint/style/noRestrictedImports: client/internal.ts would load the AWS SDK.
+
 import { printProblem } from "../client/shared/errors.ts";
 import { escapeInvisible } from "../core/config/display.ts";
+import { describeFailure } from "../core/error-text.ts";
 import type { BridgeEvent } from "../core/jms-bridge/runner/ports.ts";
-import { describeFailure } from "../core/jms-bridge/runner/session.ts";
 
 /** Calls the listener after the runner's current step, so it may throw or control the bridge. */
 export function createEmitter(

@@ -23,10 +23,11 @@ import { amqpOptionsSchema } from "../bridge/providers/amqp/options.ts";
 import { toAwsOptions } from "../bridge/providers/aws/options.ts";
 import { planMeshes } from "../core/config/bridge-mesh.ts";
 import { truncate } from "../core/config/display.ts";
+import { describeFailure } from "../core/error-text.ts";
 import { bridgeSettingsSchema } from "../core/jms-bridge/runner/settings.ts";
 import { parseJsonFile } from "../infra/config/json-file.ts";
 import { readWithinLimit } from "../infra/config/load-file.ts";
-import { CliError, describeError } from "./errors.ts";
+import { CliError } from "./errors.ts";
 
 type Fields = Record<string, unknown>;
 type Side = "source" | "target";
@@ -249,7 +250,7 @@ async function withLocation<T>(location: string, load: () => Promise<T>): Promis
   try {
     return await load();
   } catch (error) {
-    const lines = describeError(error).split("\n");
+    const lines = describeFailure(error).split("\n");
     throw new CliError(lines.map((line) => `${location}: ${line}`).join("\n"));
   }
 }

@@ -4,8 +4,9 @@ import type { AdminNetwork } from "../admin/shared/network.ts";
 import type { BrokerOptions, Connection } from "../client/index.ts";
 import type { BrokerConfig } from "../core/config/broker-config.ts";
 import type { Network } from "../core/config/network.ts";
+import { describeFailure } from "../core/error-text.ts";
 import { createIntegerParser, defaultPort, maxPort } from "./arguments.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "./errors.ts";
+import { CliError, exitCodes, hasErrorCode } from "./errors.ts";
 import {
   fileArgumentHelp,
   findNetworkFile,
@@ -174,5 +175,5 @@ function isConnectionRefused(error: unknown): boolean {
 }
 
 function printProblem({ message, cause }: Error): void {
-  printStatus(`warning: ${message}${cause === undefined ? "" : ` (${describeError(cause)})`}`);
+  printStatus(`warning: ${message}${cause === undefined ? "" : ` (${describeFailure(cause)})`}`);
 }

@@ -8,7 +8,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { CliError, describeError } from "./errors.ts";
+import { describeFailure } from "../core/error-text.ts";
+import { CliError } from "./errors.ts";
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -38,7 +39,7 @@ export function checkEnvironmentFile(path: string): void {
     )
       return;
   } catch (error) {
-    throw new CliError(`Cannot write ${path}: ${describeError(error)}`);
+    throw new CliError(`Cannot write ${path}: ${describeFailure(error)}`);
   }
   throw new CliError(
     `${path} exists and was not written by "spanmq local". Choose another file for --write-env.`,

@@ -26,12 +26,6 @@ export function getExitCode(error: unknown): number {
     : exitCodes.failure;
 }
 
-export function describeError(error: unknown): string {
-  if (error instanceof AggregateError && !error.message)
-    return error.errors.map(describeError).join("; ");
-  return error instanceof Error ? error.message || error.name : String(error);
-}
-
 /** Tests the code of a Node.js system error, such as `ENOENT`. */
 export function hasErrorCode(error: unknown, code: string): boolean {
   return error instanceof Error && "code" in error && error.code === code;

@@ -1,10 +1,11 @@
 // Reads the secrets of `spanmq gateway`. No error quotes their content.
 
+import { describeFailure } from "../core/error-text.ts";
 import type { GatewayOptions } from "../gateway/options.ts";
 import { usersSchema } from "../gateway/users.ts";
 import { parseJsonFile } from "../infra/config/json-file.ts";
 import { readWithinLimit } from "../infra/config/load-file.ts";
-import { CliError, describeError, exitCodes } from "./errors.ts";
+import { CliError, exitCodes } from "./errors.ts";
 
 const usersVariable = "SPANMQ_GATEWAY_USERS";
 const usersAdvice = 'write { "username": "...", "password": "..." }, or a list of 1 to 100 of them';
@@ -41,8 +42,8 @@ function parseJson(source: string, bytes: Buffer): unknown {
     return parseJsonFile("", bytes);
   } catch (error) {
     // The parser's message quotes the text, which can be a password.
-    const [line = ""] = /:\d+(?=: )/.exec(describeError(error)) ?? [];
-    const isEncoding = describeError(error).endsWith("as UTF-8");
+    const [line = ""] = /:\d+(?=: )/.exec(describeFailure(error)) ?? [];
+    const isEncoding = describeFailure(error).endsWith("as UTF-8");
     const problem = isEncoding ? "save the file as UTF-8" : `invalid JSON; ${usersAdvice}`;
     throw new CliError(`${source}${line}: ${problem}`, exitCodes.usage);
   }

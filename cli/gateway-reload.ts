@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
+import { describeFailure } from "../core/error-text.ts";
 import type { GatewayAccess, SpanMqGateway } from "../gateway/index.ts";
-import { describeError } from "./errors.ts";
 
 interface WatchedFiles {
   readonly paths: readonly string[];
@@ -33,7 +33,7 @@ export function createReloader(
       reported = undefined;
       onReload();
     } catch (error) {
-      const text = `the gateway keeps the previous ${paths.join(" and ")}: ${describeError(error)}`;
+      const text = `the gateway keeps the previous ${paths.join(" and ")}: ${describeFailure(error)}`;
       if (text !== reported) onProblem(new Error(text));
       reported = text;
     }

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
+import { describeFailure } from "../core/error-text.ts";
 import type { Drill } from "../local/drill.ts";
 import type { OutageService } from "../local/outages.ts";
-import { describeError } from "./errors.ts";
 import { escapeLine, printStatus } from "./output.ts";
 
 const usage = 'Type "fail BROKER [SERVICE] [hang]" or "restore BROKER [SERVICE]".';
@@ -39,7 +39,7 @@ export function runDrillCommand(drill: Drill, line: string): string {
     if (verb === "fail") drill.fail(target, { ...options, mode: hangs ? "hang" : "error" });
     else drill.restore(target, options);
   } catch (error) {
-    return `error: ${describeError(error)}`;
+    return `error: ${describeFailure(error)}`;
   }
   return `${verb === "fail" ? "Failed" : "Restored"} ${subject}.`;
 }

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { describeFailure } from "../core/error-text.ts";
 import { decodeTextFile } from "../infra/config/text-file.ts";
-import { CliError, describeError } from "./errors.ts";
+import { CliError } from "./errors.ts";
 
 /** The fields of a package.json that the commands read. */
 interface Manifest {
@@ -16,7 +17,7 @@ export function readManifest(directory: string): Manifest | undefined {
   try {
     return JSON.parse(decodeTextFile(readFileSync(path)));
   } catch (error) {
-    throw new CliError(`Cannot read ${path}: ${describeError(error)}`);
+    throw new CliError(`Cannot read ${path}: ${describeFailure(error)}`);
   }
 }
 

@@ -1,5 +1,6 @@
 import { inspect } from "node:util";
 import { Command, CommanderError } from "commander";
+import { describeFailure } from "../core/error-text.ts";
 import { packageFile } from "../infra/package-files.ts";
 import { addConsoleCommand } from "./admin/console.ts";
 import { addConsumerCommands } from "./admin/consumers.ts";
@@ -29,7 +30,7 @@ import { addReplyCommand } from "./commands/reply.ts";
 import { addRequestCommand } from "./commands/request.ts";
 import { addSendCommand } from "./commands/send.ts";
 import { addCompletionCommands } from "./completion/command.ts";
-import { describeError, exitCodes, getExitCode } from "./errors.ts";
+import { exitCodes, getExitCode } from "./errors.ts";
 import { readManifest } from "./manifest.ts";
 import { printStatus } from "./output.ts";
 
@@ -61,7 +62,7 @@ export async function runCli(args: readonly string[]): Promise<number> {
   } catch (error) {
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
-    printStatus(`error: ${process.env.SPANMQ_DEBUG ? inspect(error) : describeError(error)}`);
+    printStatus(`error: ${process.env.SPANMQ_DEBUG ? inspect(error) : describeFailure(error)}`);
     return getExitCode(error);
   }
 }

@@ -45,6 +45,7 @@ export { createScheduleChecker } from "./shared/broker-properties.ts";
 export { type ConnectionContext, createConnectionId } from "./shared/context.ts";
 export {
   guardProblemListener,
+  invalidArgument,
   printProblem,
   requireOptions,
   SpanMqError,

@@ -1,6 +1,7 @@
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { getQueueEndpoint, type QueueEndpoint } from "../../aws/shared/addresses.ts";
 import {
+  invalidArgument,
   removeDurable,
   SpanMqError,
   toSubscriptionKey,
@@ -300,8 +301,4 @@ function unfinished({ label }: End, reason: string): SpanMqError {
       "Run the move again",
     { code: "MOVE_FAILED" },
   );
-}
-
-function invalidArgument(text: string): SpanMqError {
-  return new SpanMqError(text, { code: "INVALID_ARGUMENT" });
 }

@@ -1,4 +1,4 @@
-import { SpanMqError, toProducerMessage } from "../../client/internal.ts";
+import { invalidArgument, toProducerMessage } from "../../client/internal.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import { isPattern } from "../../core/destination/filter.ts";
@@ -70,8 +70,4 @@ export async function findWaitingMessage(
     if (message) return message;
   }
   return undefined;
-}
-
-function invalidArgument(text: string): SpanMqError {
-  return new SpanMqError(text, { code: "INVALID_ARGUMENT" });
 }

@@ -2,8 +2,9 @@ import type { DeadLetter, DeadLetterQueue, DeadLetterRequest } from "../../admin
 import type { AdminNetwork } from "../../admin/shared/network.ts";
 import type { Listing, UnreachableBroker } from "../../admin/types/status.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { groupBy } from "../../core/group-by.ts";
-import { CliError, describeError, hasErrorCode } from "../errors.ts";
+import { CliError, hasErrorCode } from "../errors.ts";
 
 /** The dead letters that a search found at one broker, and the queues that it read. */
 interface BrokerLetters {
@@ -36,7 +37,7 @@ export async function searchDeadLetters(
       return [{ broker, queues, letters: await listDeadLetters(network, { ...request, broker }) }];
     } catch (error) {
       if (hasErrorCode(error, "INVALID_DESTINATION")) throw error;
-      unreachable.push({ broker, region, error: describeError(error) });
+      unreachable.push({ broker, region, error: describeFailure(error) });
       return [];
     }
   });

@@ -1,9 +1,10 @@
 import type { Command } from "commander";
 import type { LinkStatus } from "../../admin/index.ts";
 import { formatLinkState } from "../../admin/links/format-state.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { parseDurationMs } from "../arguments.ts";
 import { openAdmin, openAdminNetwork } from "../connection.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { CliError, exitCodes, hasErrorCode } from "../errors.ts";
 import { print, printStatus, toJson } from "../output.ts";
 import { type AdminFlags, addAdminOptions, getBrokerFilter, printListing } from "./command.ts";
 import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
@@ -89,7 +90,7 @@ async function runAction(action: "start" | "stop", link: string, flags: LinkFlag
     print(flags.json ? toJson(status) : `Link ${name} ${effect} messages.`);
   } catch (error) {
     throw hasErrorCode(error, "TIMEOUT")
-      ? new CliError(describeError(error), exitCodes.timeout)
+      ? new CliError(describeFailure(error), exitCodes.timeout)
       : error;
   }
 }

@@ -1,9 +1,10 @@
 import type { Command } from "commander";
 import type { PromoteRequest, RecoveryCount, RecoveryResult } from "../../admin/index.ts";
 import { formatUtc } from "../../admin/standby/format.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { describeCount } from "../../core/standby/job-counts.ts";
 import { parseDurationMs } from "../arguments.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { CliError, exitCodes, hasErrorCode } from "../errors.ts";
 import { pluralize, print, printStatus, toJson } from "../output.ts";
 import { type AdminFlags, abandonPendingCalls } from "./command.ts";
 import { type ConfirmFlags, yesOption } from "./confirm.ts";
@@ -45,7 +46,7 @@ export async function runRecovery<T>(
   } catch (error) {
     abandonPendingCalls();
     throw hasErrorCode(error, "TIMEOUT")
-      ? new CliError(describeError(error), exitCodes.timeout)
+      ? new CliError(describeFailure(error), exitCodes.timeout)
       : error;
   }
 }

@@ -5,9 +5,10 @@ import type { BrokerDefinition, Network } from "../../core/config/network.ts";
 import { getMaxBatchingSeconds } from "../../core/config/timing.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { BrokerLocation } from "../../core/destination/location.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { groupBy } from "../../core/group-by.ts";
 import { parseSingleDestination } from "../arguments.ts";
-import { CliError, describeError, hasErrorCode } from "../errors.ts";
+import { CliError, hasErrorCode } from "../errors.ts";
 import {
   fileArgumentHelp,
   inferAccounts,
@@ -181,7 +182,7 @@ async function checkFile(
       ].join("\n"),
     };
   } catch (error) {
-    return { errors: describeError(error).split("\n"), warnings: [] };
+    return { errors: describeFailure(error).split("\n"), warnings: [] };
   }
 }
 
@@ -209,7 +210,7 @@ async function checkDeployedBrokers(
       return conflicts.map((conflict) => `brokers.${id}: ${conflict}`);
     } catch (error) {
       if (!hasErrorCode(error, "BROKER_NOT_FOUND"))
-        return [`brokers.${id} could not be checked: ${describeError(error)}`];
+        return [`brokers.${id} could not be checked: ${describeFailure(error)}`];
       printStatus(`Broker ${id} is not deployed in this account.`);
       return [];
     }

@@ -1,11 +1,12 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
+import { describeFailure } from "../../core/error-text.ts";
 import { type ExportManifest, isObjectKey, objectFolder } from "../../infra/export/manifest.ts";
 import { packageFile } from "../../infra/package-files.ts";
 import { assertCdkInstalled } from "../../local/cdk-installed.ts";
 import { createAccountOption } from "../account-option.ts";
-import { CliError, describeError } from "../errors.ts";
+import { CliError } from "../errors.ts";
 import { readManifest } from "../manifest.ts";
 import { fileArgumentHelp, resolveNetworkFile } from "../network-file.ts";
 import { pluralize, print, printStatus, toJson } from "../output.ts";
@@ -77,7 +78,7 @@ function writeExport(
       if (isObjectKey(key) && !files.has(key)) rmSync(join(directory, key));
     }
   } catch (error) {
-    throw new CliError(`Cannot write to ${directory}: ${describeError(error)}. Check --out.`);
+    throw new CliError(`Cannot write to ${directory}: ${describeFailure(error)}. Check --out.`);
   }
 }
 

@@ -1,9 +1,10 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { describeFailure } from "../../core/error-text.ts";
 import type { Gateway, GatewayAccess, GatewayOptions } from "../../gateway/index.ts";
 import { defaultLimits } from "../../gateway/limits.ts";
 import { createIntegerParser, parseDurationMs } from "../arguments.ts";
 import { addConnectionOptions, type ConnectionFlags, connectToBroker } from "../connection.ts";
-import { CliError, describeError, exitCodes } from "../errors.ts";
+import { CliError, exitCodes } from "../errors.ts";
 import { createReloader } from "../gateway-reload.ts";
 import { limitHeapGrowth } from "../heap.ts";
 import { escapeLine, print, printStatus, toJson } from "../output.ts";
@@ -117,7 +118,7 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
   }
 
   function onProblem({ message, cause }: Error): void {
-    const detail = cause === undefined ? message : `${message} (${describeError(cause)})`;
+    const detail = cause === undefined ? message : `${message} (${describeFailure(cause)})`;
     if (flags.json) log({ event: "warning", detail }, detail);
     else printStatus(escapeLine(`${new Date().toISOString()} warning: ${detail}`));
   }

@@ -4,7 +4,8 @@ import { dirname, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { type Command, InvalidArgumentError } from "commander";
 import { isValidUrl } from "../../core/config/amqp/url.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import { CliError, exitCodes, hasErrorCode } from "../errors.ts";
 import type { ImportOptions } from "../import/draft.ts";
 import type { ImportResult } from "../import/import-network.ts";
 import type { InputFile } from "../import/xml.ts";
@@ -134,7 +135,7 @@ async function readInput(path: string): Promise<InputFile> {
     if (hasErrorCode(error, "ENOENT")) throw new CliError(`${path} does not exist.`);
     if (hasErrorCode(error, "EISDIR"))
       throw new CliError(`${path} is a directory. Name the XML files in it.`);
-    throw new CliError(`Cannot read ${path}: ${describeError(error)}`);
+    throw new CliError(`Cannot read ${path}: ${describeFailure(error)}`);
   }
 }
 

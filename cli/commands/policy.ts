@@ -1,7 +1,8 @@
 import type { Command } from "commander";
+import { describeFailure } from "../../core/error-text.ts";
 import type { GrantSelection } from "../../infra/access/policy-document.ts";
 import { createAccountOption } from "../account-option.ts";
-import { CliError, describeError, exitCodes } from "../errors.ts";
+import { CliError, exitCodes } from "../errors.ts";
 import { fileArgumentHelp, resolveNetworkFile, selectBroker } from "../network-file.ts";
 import { print, printStatus } from "../output.ts";
 
@@ -80,6 +81,6 @@ function asUsageError<Result>(build: () => Result): Result {
   try {
     return build();
   } catch (error) {
-    throw new CliError(describeError(error), exitCodes.usage);
+    throw new CliError(describeFailure(error), exitCodes.usage);
   }
 }

@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import type { Connection, Consumer, Handler, ReceivedMessage } from "../../client/index.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { acceptsDemandFor } from "../../core/link/advisory-filter.ts";
 import { createIntegerParser, parseDestinationArgument, parseDurationMs } from "../arguments.ts";
 import {
@@ -11,7 +12,7 @@ import {
   openConnection,
   readDeployedConfig,
 } from "../connection.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { CliError, exitCodes, hasErrorCode } from "../errors.ts";
 import { formatReceived, type OutputFlags } from "../message-format.ts";
 import { pluralize, printStatus, writeOutput } from "../output.ts";
 import { waitForShutdownSignal } from "../shutdown.ts";
@@ -180,7 +181,7 @@ async function reportReadiness(
     await connection.ready();
     if (!signal.aborted) printStatus(`Listening on ${destination}. Press Ctrl-C to stop.`);
   } catch (error) {
-    if (!signal.aborted) printStatus(`warning: ${describeError(error)}`);
+    if (!signal.aborted) printStatus(`warning: ${describeFailure(error)}`);
   }
 }
 
@@ -191,7 +192,7 @@ function throwIfIncomplete(
   if (responderError !== undefined) throw responderError;
   if (outputError !== undefined && !hasErrorCode(outputError, "EPIPE"))
     throw new CliError(
-      `Cannot write to standard output (${describeError(outputError)}). ` +
+      `Cannot write to standard output (${describeFailure(outputError)}). ` +
         "The message was not acknowledged.",
     );
   if (stop.signal.reason === "timeout" && received < count)

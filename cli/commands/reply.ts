@@ -1,7 +1,8 @@
 import type { Command } from "commander";
 import type { Destination } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { addConnectionOptions } from "../connection.ts";
-import { CliError, describeError, exitCodes } from "../errors.ts";
+import { CliError, exitCodes } from "../errors.ts";
 import { decodeText } from "../message-body.ts";
 import { addMessageOptions, type MessageFlags, resolveBody, toSendOptions } from "../outgoing.ts";
 import { escapeLine, printStatus } from "../output.ts";
@@ -45,7 +46,7 @@ async function runReply(
       fixedBody ?? (flags.bytes ? undefined : decodeText(request.bytes)) ?? request.bytes;
     await connection.reply(request, body, toSendOptions(flags)).catch((error: unknown) => {
       throw new CliError(
-        `Cannot answer message ${id} (${describeError(error)}). It was not acknowledged.`,
+        `Cannot answer message ${id} (${describeFailure(error)}). It was not acknowledged.`,
       );
     });
   });

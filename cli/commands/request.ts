@@ -1,8 +1,9 @@
 import { type Command, Option } from "commander";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { parseDestinationArgument, parseDurationMs } from "../arguments.ts";
 import { addConnectionOptions, type ConnectionFlags, openConnection } from "../connection.ts";
-import { CliError, describeError, exitCodes, hasErrorCode } from "../errors.ts";
+import { CliError, exitCodes, hasErrorCode } from "../errors.ts";
 import { formatReceived, type OutputFlags } from "../message-format.ts";
 import { addMessageOptions, type MessageFlags, resolveBody, toSendOptions } from "../outgoing.ts";
 import { writeOutput } from "../output.ts";
@@ -59,7 +60,7 @@ async function runRequest(
     await writeOutput(formatReceived(reply, flags));
   } catch (error) {
     throw hasErrorCode(error, "TIMEOUT")
-      ? new CliError(describeError(error), exitCodes.timeout)
+      ? new CliError(describeFailure(error), exitCodes.timeout)
       : error;
   } finally {
     await connection.close();

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import {
   createIntegerParser,
   parseDestinationArgument,
@@ -7,7 +8,7 @@ import {
   parseLongDurationMs,
 } from "../arguments.ts";
 import { addConnectionOptions, type ConnectionFlags, openConnection } from "../connection.ts";
-import { CliError, describeError } from "../errors.ts";
+import { CliError } from "../errors.ts";
 import { addMessageOptions, type MessageFlags, resolveBody, toSendOptions } from "../outgoing.ts";
 import { print, toJson } from "../output.ts";
 
@@ -83,7 +84,7 @@ async function runSend(
       const failure = (await Promise.allSettled(sends)).find((each) => each.status === "rejected");
       if (!failure) continue;
       if (sent === 0) throw failure.reason;
-      throw new CliError(`Sent ${sent} of ${count} messages: ${describeError(failure.reason)}`);
+      throw new CliError(`Sent ${sent} of ${count} messages: ${describeFailure(failure.reason)}`);
     }
   } finally {
     await connection.close();

@@ -3,7 +3,7 @@ import { splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import type { ConnectionContext } from "../shared/context.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, SpanMqError } from "../shared/errors.ts";
 import type { SubscribeOptions } from "../shared/options.ts";
 import { toDurableKey, toSubscriptionKey } from "./durable.ts";
 
@@ -48,8 +48,4 @@ function checkSharing(
   if (noLocal) throw invalidArgument("a shared subscription cannot have noLocal: remove it");
   if (priority) throw invalidArgument("a shared subscription cannot have a priority: remove it");
   requireFeature("sharedSubscriptions", "shared subscriptions");
-}
-
-function invalidArgument(text: string): SpanMqError {
-  return new SpanMqError(text, { code: "INVALID_ARGUMENT" });
 }

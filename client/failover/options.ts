@@ -1,4 +1,4 @@
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument } from "../shared/errors.ts";
 import { checkInteger } from "../shared/validation.ts";
 import type { FailoverOptions } from "./api.ts";
 
@@ -48,8 +48,4 @@ function checkBrokers(brokers: FailoverOptions["brokers"]): void {
 
 function isName(value: unknown): boolean {
   return typeof value === "string" && value !== "";
-}
-
-function invalidArgument(message: string): SpanMqError {
-  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
 }

@@ -8,7 +8,7 @@ import {
   deliverOnce,
 } from "../../core/delivery/deliver.ts";
 import type { Rejection } from "../../core/delivery/rejection.ts";
-import { requireOptions, SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, requireOptions, SpanMqError } from "../shared/errors.ts";
 
 /** Records which messages were handled. Create one with `dynamoStore` or `memoryStore`. */
 export type OnceStore = Audit<null>;
@@ -181,8 +181,4 @@ function storeError({ id }: Identified, reason: string, cause?: unknown): SpanMq
     code: "STORE_UNAVAILABLE",
     ...(cause !== undefined && { cause }),
   });
-}
-
-function invalidArgument(text: string): SpanMqError {
-  return new SpanMqError(text, { code: "INVALID_ARGUMENT" });
 }

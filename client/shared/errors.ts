@@ -131,3 +131,7 @@ export function requireOptions(functionName: string, options: unknown): void {
 export function closedError(): SpanMqError {
   return new SpanMqError("this connection is closed: connect again", { code: "CONNECTION_CLOSED" });
 }
+
+export function invalidArgument(message: string): SpanMqError {
+  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
+}

@@ -1,3 +1,4 @@
+import type { Destination } from "../destination/destination.ts";
 import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { getBrokerEndId } from "../message/bridge-trail.ts";
@@ -10,8 +11,8 @@ import {
   type UnresolvedMesh,
 } from "./bridge-mesh.ts";
 import type { NetworkConnector } from "./broker-config.ts";
+import { canForward } from "./connector-filter.ts";
 import { type BridgeEnd, type JmsBridgeConfig, readsTopic } from "./jms-bridge.ts";
-import { getLinkReach, haveSameReach } from "./link-reach.ts";
 import { canReach, findBridgeLoops, parallelsLink } from "./warnings/bridge-loops.ts";
 
 interface LinkedNetwork {
@@ -160,4 +161,46 @@ function listJoinedBrokers(
     }
   }
   return [...joined.keys()].filter((broker) => broker !== undefined).sort();
+}
+
+/** For one destination, the brokers whose consumers get a message that is sent at each broker. */
+type LinkReach = ReadonlyMap<BrokerId, ReadonlySet<BrokerId>>;
+
+/** Counts only the links that run without a command. It may omit a route, but never invents one. */
+function getLinkReach(
+  destination: Destination,
+  brokers: readonly BrokerId[],
+  connectors: readonly NetworkConnector[],
+): LinkReach {
+  const usable = connectors.filter(
+    (connector) => connector.autoStart && !connector.removed && canForward(connector, destination),
+  );
+  const outgoing = groupBy(usable, ({ from }) => from);
+  return new Map(brokers.map((broker) => [broker, findReached(broker, outgoing)]));
+}
+
+/** True if a message reaches the same brokers, whichever of these it is sent at. */
+function haveSameReach(reach: LinkReach, brokers: readonly BrokerId[]): boolean {
+  const audiences = brokers.map((broker) => [...(reach.get(broker) ?? [])].sort().join());
+  return new Set(audiences).size <= 1;
+}
+
+function findReached(
+  start: BrokerId,
+  outgoing: ReadonlyMap<BrokerId, readonly NetworkConnector[]>,
+): ReadonlySet<BrokerId> {
+  const routes = new Map([[start, { hops: 0, maxHops: Number.POSITIVE_INFINITY }]]);
+  for (const [broker, { hops, maxHops }] of routes) {
+    for (const { to, messageTTL, consumerTTL } of outgoing.get(broker) ?? []) {
+      // A link forwards only for consumers that are within `consumerTTL` hops of it.
+      const limit = Math.min(maxHops, hops + toLimit(consumerTTL));
+      if (!routes.has(to) && hops < Math.min(limit, toLimit(messageTTL)))
+        routes.set(to, { hops: hops + 1, maxHops: limit });
+    }
+  }
+  return new Set(routes.keys());
+}
+
+function toLimit(ttl: number): number {
+  return ttl === -1 ? Number.POSITIVE_INFINITY : ttl;
 }

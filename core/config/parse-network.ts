@@ -39,9 +39,12 @@ import { validateStandbys } from "./validation/standby.ts";
 import { validateTopology } from "./validation/topology.ts";
 import { validateVirtualDestinations } from "./validation/virtual-destinations.ts";
 import { expandVirtualConfig } from "./virtual-destinations.ts";
-import { findDirectWarnings } from "./warnings/direct.ts";
-import { findIgnoredKeys, findWarnings } from "./warnings/find-warnings.ts";
-import { findLargeMessageWarnings } from "./warnings/large-messages.ts";
+import {
+  findDirectWarnings,
+  findIgnoredKeys,
+  findLargeMessageWarnings,
+  findWarnings,
+} from "./warnings/find-warnings.ts";
 import { findNameWarnings } from "./warnings/names.ts";
 import { findStandbyWarnings } from "./warnings/standby.ts";
 

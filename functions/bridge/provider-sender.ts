@@ -1,6 +1,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { nodeHost } from "../../bridge/create.ts";
 import { toBridgeMessage } from "../../bridge/providers/aws/convert.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { readBridgedHeader } from "../../core/jms-bridge/batch/deliver.ts";
 import type { BridgeSender, BridgeSendRequest } from "../../core/jms-bridge/batch/ports.ts";
 import type { JmsBridge } from "../../core/jms-bridge/jms-bridge.ts";
@@ -11,7 +12,6 @@ import type {
   TargetProvider,
   TargetResult,
 } from "../../core/jms-bridge/runner/provider.ts";
-import { describeFailure } from "../../core/jms-bridge/runner/session.ts";
 import { CallGuard } from "../../core/jms-bridge/runner/waiting.ts";
 import { type ConsumedContext, decodeConsumed } from "../../core/message/decode/decode.ts";
 import type { WireMessage } from "../../core/message/message.ts";

@@ -7,7 +7,7 @@ import {
   type SendOptions,
   toProducerMessage,
 } from "../../client/producer/message.ts";
-import { SpanMqError } from "../../client/shared/errors.ts";
+import { invalidArgument } from "../../client/shared/errors.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { encodePublish, type ProducerMessage } from "../../core/message/encode/encode.ts";
@@ -108,8 +108,4 @@ function mapAttributes<T>(
   return Object.fromEntries(
     Object.entries(attributes).map(([name, each]) => [name, convert(each)]),
   );
-}
-
-function invalidArgument(message: string): SpanMqError {
-  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
 }

@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { yesOption } from "../../cli/admin/confirm.ts";
-import { describeError, getExitCode } from "../../cli/errors.ts";
+import { getExitCode } from "../../cli/errors.ts";
 import { printStatus } from "../../cli/output.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { getEmulatorVariables, type Variables } from "../support/e2e/account.ts";
 import { installMiniStack } from "../support/e2e/install.ts";
 import { startMiniStack } from "../support/e2e/ministack.ts";
@@ -29,7 +30,7 @@ const folder = await mkdtemp(join(tmpdir(), "spanmq-"));
 try {
   process.exitCode = (await (flags.emulator ? runOnEmulator() : runAsCaller())) ? 0 : 1;
 } catch (error) {
-  printStatus(`error: ${describeError(error)}`);
+  printStatus(`error: ${describeFailure(error)}`);
   process.exitCode = getExitCode(error);
 } finally {
   await rm(folder, { recursive: true, force: true });

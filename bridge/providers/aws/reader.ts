@@ -12,13 +12,13 @@ import {
   type SourceQueue,
 } from "../../../client/internal.ts";
 import { getDeduplicationId } from "../../../core/delivery/claim-keys.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type {
   DeadLetterCause,
   SourceConnection,
   SourceContext,
   SourceDelivery,
 } from "../../../core/jms-bridge/runner/provider.ts";
-import { describeFailure } from "../../../core/jms-bridge/runner/session.ts";
 import { isRedriven, withDeadLetterReason } from "../../../core/message/dead-letter.ts";
 import { type ConsumedContext, decodeConsumed } from "../../../core/message/decode/decode.ts";
 import type { Message, TransportRecord } from "../../../core/message/message.ts";

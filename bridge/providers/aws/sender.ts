@@ -6,11 +6,11 @@ import type { OutgoingMessage } from "../../../aws/shared/send.ts";
 import { mapSelected } from "../../../core/delivery/map-selected.ts";
 import { processInWaves } from "../../../core/delivery/waves.ts";
 import type { Destination } from "../../../core/destination/destination.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type { JmsBridge } from "../../../core/jms-bridge/jms-bridge.ts";
 import { getTargetGroup } from "../../../core/jms-bridge/message.ts";
 import type { TargetMessage } from "../../../core/jms-bridge/runner/message.ts";
 import type { TargetConnection, TargetResult } from "../../../core/jms-bridge/runner/provider.ts";
-import { describeFailure } from "../../../core/jms-bridge/runner/session.ts";
 import type { Body, Message, WireMessage } from "../../../core/message/message.ts";
 import {
   type BodyPointer,

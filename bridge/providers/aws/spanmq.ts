@@ -26,12 +26,12 @@ import { splitComposite } from "../../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import { parseTopicArn } from "../../../core/destination/topic-arn.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type {
   SourceConnection,
   SourceContext,
   TargetConnection,
 } from "../../../core/jms-bridge/runner/provider.ts";
-import { describeFailure } from "../../../core/jms-bridge/runner/session.ts";
 import { encodeBridged } from "../../../core/message/encode/encode.ts";
 import type { Message, WireMessage } from "../../../core/message/message.ts";
 import { toPublication } from "../../../core/message/publication.ts";

@@ -1,13 +1,16 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { getDirectSendLagMs } from "../../config/direct.ts";
 import type { Addresses } from "../../destination/addresses.ts";
+import type { BrokerRecord } from "../../model/records.ts";
 import type { CancellationStore } from "../../ports/cancellations.ts";
+import type { EventSender } from "../../ports/control.ts";
 import type {
   DeletionProtection,
   DynamicResource,
   ResourceInventory,
   SigningKey,
 } from "../../ports/resources.ts";
+import type { StateStore } from "../../ports/state.ts";
 import type { ExistingTopics } from "../../ports/subscriptions.ts";
 import { isWaiting } from "../schedule/markers.ts";
 import { findScheduled } from "../schedule/store.ts";
@@ -16,6 +19,7 @@ import {
   findStandbyRejection,
   type StandbyGuardPorts,
 } from "../standby/guard.ts";
+import { updateBrokerRecord } from "../state/broker-record.ts";
 import { readBrokerRecord } from "../state/rows.ts";
 import { listAdoptedNames } from "./dynamic-resources.ts";
 import {
@@ -25,7 +29,6 @@ import {
   type NonEmptyQueue,
 } from "./remaining-messages.ts";
 import { findRunningLinks, type RunningLink } from "./running-links.ts";
-import { closeBroker, reopenBroker, type ShutdownPorts } from "./shutdown.ts";
 import {
   listDeletedQueues,
   listReplacedQueues,
@@ -169,4 +172,51 @@ export async function findUpdateBlockers(
 
 function withoutPendingCopies(queues: StackQueues, { pendingCopiesQueue }: Addresses): StackQueues {
   return { ...queues, fed: queues.fed.filter((queue) => queue !== pendingCopiesQueue) };
+}
+
+interface ShutdownPorts {
+  readonly stateStore: StateStore;
+  readonly events: EventSender;
+  readonly clock: () => number;
+}
+
+/**
+ * Marks the broker as closing, so that its control function creates no more resources, and asks
+ * peers to stop their links to it. An unreachable peer does not block this.
+ *
+ * The event's counter is read from the clock after the write. Any probe from this broker with a
+ * higher counter therefore proves that the broker has reopened.
+ */
+async function closeBroker(
+  { stateStore, events, clock }: ShutdownPorts,
+  { broker, connectors }: BrokerConfig,
+): Promise<void> {
+  await updateBrokerRecord(
+    stateStore,
+    (stored) => stored && { ...stored, closing: stored.closing ?? clock() },
+  );
+  const peers = connectors
+    .filter(({ from, to }) => [from, to].includes(broker))
+    .map(({ from, to }) => (from === broker ? to : from));
+  const counter = clock();
+  await events.send(
+    [...new Set(peers)].map((to) => ({ to, event: { event: "closing", from: broker, counter } })),
+  );
+}
+
+/** Undoes `closeBroker`. Control then probes peers and reconciles, as after a deployment. */
+async function reopenBroker(
+  { stateStore, events, clock }: ShutdownPorts,
+  { broker }: BrokerConfig,
+): Promise<void> {
+  await updateBrokerRecord(stateStore, (stored) => stored && withoutClosing(stored));
+  await events.send([{ to: broker, event: { event: "deployed", version: clock() } }]);
+}
+
+function withoutClosing({
+  closing: _closing,
+  destroyApprovedAt: _approvedAt,
+  ...record
+}: BrokerRecord): BrokerRecord {
+  return record;
 }

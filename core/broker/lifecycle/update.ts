@@ -1,15 +1,21 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { getDirectSendLagMs } from "../../config/direct.ts";
+import { getDirectSendLagMs, sharesAccount } from "../../config/direct.ts";
 import { listFeedLanes } from "../../config/feeds.ts";
+import { bodyLifetimeDays, getBodyBucket, hasLargeMessages } from "../../config/large-messages.ts";
 import {
   awsDepthLagMs,
   getCountSettleMs,
   maxClockSkewMs,
   viewPropagationMs,
 } from "../../config/timing.ts";
+import { getDemandBucket } from "../../demand/publish.ts";
 import type { Addresses } from "../../destination/addresses.ts";
+import { type Destination, toDestinationKey } from "../../destination/destination.ts";
+import { acceptsDemandFor } from "../../link/advisory-filter.ts";
 import type { PublicKey } from "../../message/hello.ts";
+import type { Hash } from "../../message/message.ts";
 import type { EventSender } from "../../ports/control.ts";
+import type { ObjectCleanup } from "../../ports/objects.ts";
 import type { SigningKey } from "../../ports/resources.ts";
 import type { StateStore } from "../../ports/state.ts";
 import { planUpgrade } from "../control/maintenance/upgrade.ts";
@@ -17,9 +23,8 @@ import { brokerFeatures } from "../features.ts";
 import { findScheduled } from "../schedule/store.ts";
 import { findStandbyRejection, listProtected } from "../standby/guard.ts";
 import { updateBrokerRecord } from "../state/broker-record.ts";
-import { destinationRows, readBrokerRecord } from "../state/rows.ts";
-import { type BodyGuardPorts, findBodyRejection } from "./body-guard.ts";
-import { type DirectRoutePorts, findOpenDirectRoutes } from "./direct-routes.ts";
+import { demandAckRows, demandRows, destinationRows, readBrokerRecord } from "../state/rows.ts";
+import { ignoreMissingBucket } from "./empty-bucket.ts";
 import { describeBlockedUpdate } from "./errors.ts";
 import { findHomeRejection, type HomeGuardPorts } from "./home-guard.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
@@ -174,4 +179,65 @@ async function storeConfiguration(
     };
   });
   await events.send([{ to: config.broker, event: { event: "deployed", version: now } }]);
+}
+
+interface BodyGuardPorts {
+  readonly openBucket?: (name: string) => Pick<ObjectCleanup, "list">;
+  readonly hash: Hash;
+}
+
+/**
+ * Returns an error message if an update would delete the bodies of large messages. Nothing records
+ * which bodies are still needed, so any object counts.
+ */
+async function findBodyRejection(
+  { openBucket, hash }: BodyGuardPorts,
+  before: BrokerConfig,
+  after: BrokerConfig,
+): Promise<string | undefined> {
+  const deletesBucket = hasLargeMessages(before) && !hasLargeMessages(after);
+  if (!deletesBucket || after.removalPolicy === "destroy") return undefined;
+  const bodyBucket = getBodyBucket(before, before.broker, hash);
+  const listing = await openBucket?.(bodyBucket.name).list("").catch(ignoreMissingBucket);
+  if (listing?.objects.length === 0) return undefined;
+  return (
+    `broker ${after.broker} keeps running as before, because removing largeMessages would delete ` +
+    `the bodies in ${bodyBucket.name}, and waiting messages may need them. A body expires ` +
+    `${bodyLifetimeDays} days after its last use. If no large message waits, deploy the change ` +
+    'with "removalPolicy": "destroy", and then restore that setting.'
+  );
+}
+
+interface DirectRoutePorts {
+  readonly stateStore: StateStore;
+  readonly hash: Hash;
+}
+
+/**
+ * Lists the incoming links whose sender may still tell its clients to send straight to the queue.
+ * Only the sender's control function can end that route, and it confirms the end by acknowledging
+ * a later version of the demand. SQS can accept a message for a queue that it is deleting.
+ */
+async function findOpenDirectRoutes(
+  { stateStore, hash }: DirectRoutePorts,
+  config: BrokerConfig,
+  queue: Destination,
+): Promise<RunningLink[]> {
+  const key = toDestinationKey(queue);
+  const demand = await demandRows(stateStore, getDemandBucket(key, hash)).read(key);
+  const lastDirectVersion = demand?.value.lastDirectVersion;
+  if (lastDirectVersion === undefined) return [];
+  const acks = await demandAckRows(stateStore, key).list();
+  return config.connectors
+    .filter(({ from, to }) => to === config.broker && sharesAccount(config, from))
+    .filter((connector) => acceptsDemandFor(connector, queue))
+    .filter(({ link }) =>
+      acks.some(({ value }) => value.link === link && value.version <= lastDirectVersion),
+    )
+    .map(({ link, from }) => ({
+      link,
+      why:
+        `may still lead clients straight to ${key}, because broker ${from} has not confirmed ` +
+        "the end of that route (check its control function)",
+    }));
 }

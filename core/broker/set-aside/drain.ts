@@ -13,7 +13,7 @@ import type { BacklogRecord } from "../../ports/queues.ts";
 import type { SendRequest, SendResult } from "../../ports/send.ts";
 import type { LocalTarget, Plan, SetAsideQueue } from "../../routing/plan.ts";
 import { getBacklogKey } from "../backlog/queues.ts";
-import type { RerouteResult } from "../dispatch/drain/types.ts";
+import type { RerouteResult } from "../dispatch/drain/result.ts";
 import type { IntakePorts } from "../dispatch/intake/intake.ts";
 import { encodeForTarget, findDeclaredTopic } from "../dispatch/send/requests.ts";
 import { describeTarget } from "./targets.ts";

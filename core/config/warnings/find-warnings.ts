@@ -10,13 +10,15 @@ import { groupBy } from "../../group-by.ts";
 import { brokerId } from "../../ids.ts";
 import type { NetworkConnector } from "../broker-config.ts";
 import { canForward } from "../connector-filter.ts";
+import { listDirectQueues } from "../direct.ts";
+import { listDirectPeers, listNextBrokers } from "../direct-peers.ts";
 import { listWrittenConnectors } from "../expand.ts";
 import type { JmsBridgeConfig } from "../jms-bridge.ts";
-import type { BrokerDefinition } from "../network.ts";
+import { type BrokerDefinition, getBrokerConfig, type Network } from "../network.ts";
 import { getDeliveryLimit } from "../redelivery.ts";
 import { isIgnoredBrokerKey, isIgnoredKey } from "../schema/ignored-keys.ts";
 import type { NetworkFile } from "../schema/network.ts";
-import { findBatchWindowWarnings } from "./batch-window.ts";
+import { getMaxBatchingSeconds } from "../timing.ts";
 import { findBridgeWarnings } from "./bridges.ts";
 import { findLinkLoops } from "./link-loops.ts";
 import { findTtlWarnings } from "./ttl.ts";
@@ -220,4 +222,59 @@ function findStaticPatterns(
       pattern,
       declared: declared.filter((text) => matchesPattern(pattern, text)),
     }));
+}
+
+/** Finds the alarms and standbys that a broker's batching window affects. */
+function findBatchWindowWarnings({
+  id: broker,
+  deployment = {},
+  destinationPolicies = [],
+}: BrokerDefinition): ConfigWarning[] {
+  const seconds = getMaxBatchingSeconds(deployment.batchWindowSeconds ?? 0);
+  if (seconds === 0) return [];
+  const warnings: ConfigWarning[] = [];
+  if ((deployment.alarmAfterSeconds ?? Number.POSITIVE_INFINITY) <= seconds)
+    warnings.push({ warning: "batch-window-alarm", broker, seconds });
+  if (destinationPolicies.some(({ standby }) => standby?.mode === "async"))
+    warnings.push({ warning: "batch-window-standby", broker, seconds });
+  return warnings;
+}
+
+/** Finds the direct queues that cross links, but can be sent directly over none of them. */
+export function findDirectWarnings(network: Network): ConfigWarning[] {
+  return network.brokers
+    .filter(({ destinationPolicies = [] }) => destinationPolicies.some(({ direct }) => direct))
+    .map(({ id }) => getBrokerConfig(network, id))
+    .flatMap((config) =>
+      listDirectQueues(config).flatMap((queue): ConfigWarning[] => {
+        const { broker } = config;
+        const peers = listNextBrokers(network.connectors, broker, queue);
+        if (peers.length === 0 || listDirectPeers(network, config, queue).length > 0) return [];
+        return [{ warning: "direct-local", broker, peers, destination: toDestinationKey(queue) }];
+      }),
+    );
+}
+
+/** Finds the links and bridges at which a large message would be dead-lettered. */
+export function findLargeMessageWarnings({
+  brokers,
+  connectors,
+  jmsBridges,
+}: Pick<Network, "brokers" | "connectors" | "jmsBridges">): ConfigWarning[] {
+  const large = new Set(brokers.filter((broker) => broker.largeMessages).map(({ id }) => id));
+  const links = connectors
+    .filter(({ from, to, removed }) => !removed && large.has(from) && !large.has(to))
+    .map(({ from, to }) => ({ warning: "large-messages-link", from, to }) as const);
+  const refusesLarge = ({ source, target, removed, sendPointers }: JmsBridgeConfig): boolean =>
+    !removed &&
+    !sendPointers &&
+    source.broker !== undefined &&
+    large.has(source.broker) &&
+    !(target.broker !== undefined && large.has(target.broker));
+  return [
+    ...new Map(links.map((warning) => [`${warning.from} ${warning.to}`, warning])).values(),
+    ...jmsBridges
+      .filter(refusesLarge)
+      .map(({ name }) => ({ warning: "large-messages-bridge", bridge: name }) as const),
+  ];
 }

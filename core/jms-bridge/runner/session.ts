@@ -1,3 +1,4 @@
+import { describeFailure } from "../../error-text.ts";
 import type { EndName } from "./health.ts";
 import { KeptSource, type LentSource } from "./kept-source.ts";
 import type { TargetMessage } from "./message.ts";
@@ -268,12 +269,6 @@ export class Session {
 export function describeEnd(ends: BridgeEnds, end: EndName): string {
   const provider = ends[end];
   return typeof provider === "object" && "address" in provider ? `${end} ${provider.address}` : end;
-}
-
-export function describeFailure(error: unknown): string {
-  if (error instanceof AggregateError && !error.message)
-    return error.errors.map(describeFailure).join("; ");
-  return error instanceof Error ? error.message || error.name : String(error);
 }
 
 const resultStatuses: readonly TargetResult["status"][] = [

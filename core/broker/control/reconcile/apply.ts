@@ -1,3 +1,4 @@
+import { hasTopicFeed } from "../../../config/feeds.ts";
 import { findVisibilitySeconds } from "../../../config/redelivery.ts";
 import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
@@ -7,6 +8,8 @@ import { resolvePolicy } from "../../../policy/policy.ts";
 import type { ResourceManager } from "../../../ports/resources.ts";
 import type { Stored } from "../../../ports/state.ts";
 import { listDueHandoverChecks, withHandover } from "../../handover/control/start.ts";
+import { describeError, reportFault } from "../../health/faults.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
 import { destinationRows, subscriptionRows } from "../../state/rows.ts";
 import { adviseOfDestination } from "../advisories/report.ts";
 import { syncAdvisorySubscribers } from "../advisories/subscribers.ts";
@@ -16,14 +19,17 @@ import { type DestinationSnapshot, readSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 import { type ViewContent, writeView } from "../shared/views.ts";
 import { applySubscriptionEffects } from "../subscriptions/apply.ts";
-import { getNextReconcileTime } from "../subscriptions/diff.ts";
+import { getNextReconcileTime, getSubscriptionId } from "../subscriptions/diff.ts";
 import {
   type FailedSubscription,
   type FailureSummary,
   reportFailedSubscriptions,
   summarizeFailures,
 } from "../subscriptions/failures.ts";
+import { sharedFeed } from "../subscriptions/topic-feed.ts";
+import { getNextHandoverCheck } from "../virtual/link-handover.ts";
 import { readVirtualState } from "../virtual/state.ts";
+import { checkAfterConsumerChange, drainFormerOwners } from "./consumer-changes.ts";
 import {
   absentState,
   computeDesiredState,
@@ -31,10 +37,7 @@ import {
   type DesiredState,
 } from "./desired.ts";
 import { collectIfInactive } from "./inactive.ts";
-import { checkAfterConsumerChange } from "./private-queues.ts";
 import { deleteExpiredTombstone, getRecreateTime, recordRemovalProgress } from "./removal.ts";
-import { drainFormerOwners } from "./takeover.ts";
-import { withTopicFeedState } from "./topic-feed.ts";
 
 /** The work that remains for the caller after it releases the lease. */
 export interface AppliedState {
@@ -314,4 +317,37 @@ async function applyVisibilityTimeout(
   if (stored?.value.owner !== "auto") return;
   await resources.make({ make: "destination", destination, visibilitySeconds });
   await destinationRows(stateStore).write(key, { ...stored.value, visibilitySeconds }, stored);
+}
+
+/** Lets dispatch read the topic's own feed queue, unless older messages may be in the shared one. */
+async function withTopicFeedState(
+  ports: ControlPorts,
+  snapshot: DestinationSnapshot,
+  desired: DesiredState,
+  now: number,
+): Promise<DesiredState> {
+  if (!desired.view || !hasTopicFeed(snapshot.config, snapshot.destination)) return desired;
+  if (await hasLeftSharedFeed(ports, snapshot, now))
+    return { ...desired, view: { ...desired.view, isTopicFeedOpen: true } };
+  return { ...desired, recheckAt: getNextHandoverCheck(now) };
+}
+
+async function hasLeftSharedFeed(
+  { depths, identity, stateStore }: ControlPorts,
+  { key, config, subscriptions, view }: DestinationSnapshot,
+  now: number,
+): Promise<boolean> {
+  if (subscriptions.some(({ id }) => id === getSubscriptionId(sharedFeed))) return false;
+  if (!view || view.value.isTopicFeedOpen) return true;
+  const queue = getLocalAddresses(config, identity.hash).feedQueue(true);
+  const error = await depths
+    .messagesIn(queue)
+    .then(
+      (count) => (count > 0 ? `it still holds ${count} older messages` : undefined),
+      describeError,
+    );
+  if (error === undefined) return true;
+  const what = `holds back ${key} until the shared FIFO feed is empty`;
+  await reportFault(stateStore, { id: `feed|${key}`, what, resource: queue, error }, now);
+  return false;
 }

@@ -1,7 +1,7 @@
 import { canAutoCreate } from "../../../config/auto-create.ts";
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import { getConnectorFilter } from "../../../config/connector-filter.ts";
-import { findHomedQueue } from "../../../config/homes.ts";
+import { findHomedQueue, findHomeRoute, type HomedQueue } from "../../../config/homes.ts";
 import { hasSqsRedrive } from "../../../config/redelivery.ts";
 import type { DemandGroup } from "../../../demand/demand.ts";
 import { findDirectRoute } from "../../../demand/direct.ts";
@@ -11,6 +11,7 @@ import { computeVirtualDemand } from "../../../demand/virtual.ts";
 import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
 import { isPattern } from "../../../destination/filter.ts";
 import type { LinkId } from "../../../ids.ts";
+import { getCurrentHome } from "../../../link/home.ts";
 import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
@@ -26,7 +27,6 @@ import {
 import { getNextHandoverCheck, listRetainedSubscriptions } from "../virtual/link-handover.ts";
 import type { VirtualState } from "../virtual/state.ts";
 import { buildLinkCandidates, buildLocalCandidates, listKnownSubscribers } from "./candidates.ts";
-import { buildHomeRouting } from "./home.ts";
 import { getRecreateTime } from "./removal.ts";
 
 /** The state that a destination should have on this broker. */
@@ -311,4 +311,40 @@ function servesAllDurables({
   syncDurableSubs = false,
 }: NetworkConnector): boolean {
   return syncDurableSubs && !dynamicOnly;
+}
+
+/**
+ * Builds the routing of a FIFO queue that has a home. The home lists the consumers of its SQS queue.
+ * Any other broker lists its one link, whatever the demand and the state of that link.
+ */
+function buildHomeRouting(
+  snapshot: DestinationSnapshot,
+  queue: HomedQueue,
+  consumers: readonly PresenceRecord[],
+): Pick<DestinationView, "home" | "candidates" | "demotion"> {
+  const { config, destination, links } = snapshot;
+  const home = getCurrentHome(snapshot, queue);
+  const route = home === config.broker ? undefined : findHomeRoute(queue, config.broker);
+  if (!route) {
+    const readers = consumers.filter(({ ownQueue }) => ownQueue === undefined);
+    return { home, candidates: buildLocalCandidates(readers, hasSqsRedrive(config, destination)) };
+  }
+  const { link } = route;
+  const state = links.find(({ connector }) => connector.link === link);
+  const isStopped = state?.stopped || state?.closed;
+  const demotion = findOwnDemotion(snapshot);
+  const candidate: LinkCandidate = {
+    to: "link",
+    id: `home:${link}`,
+    priority: 0,
+    weight: 1,
+    link,
+    ...(isStopped && { stopped: true }),
+    ...(demotion && !isStopped && { isPromoted: true }),
+  };
+  return {
+    home,
+    candidates: [candidate],
+    ...(demotion && { demotion: { to: demotion.to, privateQueues: [] } }),
+  };
 }

@@ -1,10 +1,16 @@
+import type { BrokerConfig } from "../../../config/broker-config.ts";
 import {
   type DestinationKey,
   toDestination,
   toDestinationKey,
 } from "../../../destination/destination.ts";
-import type { ExistingResources } from "../../../destination/existing.ts";
-import type { BrokerRecord, DiscoveredRecord } from "../../../model/records.ts";
+import {
+  type ExistingResources,
+  findExisting,
+  getOwnExisting,
+} from "../../../destination/existing.ts";
+import { resourcePrefix } from "../../../destination/physical-name.ts";
+import type { BrokerRecord, DiscoveredRecord, SubscriptionRecord } from "../../../model/records.ts";
 import type { OutgoingEvent } from "../../../ports/control.ts";
 import type { StateStore, Stored } from "../../../ports/state.ts";
 import type { ExternalSubscriptions } from "../../../ports/subscriptions.ts";
@@ -16,7 +22,6 @@ import type { EventEffects } from "../shared/types.ts";
 import { allowsFilterPolicies } from "./filterable-topics.ts";
 import { isFilterOutdated } from "./filters.ts";
 import { markMissingSubscriptions } from "./missing.ts";
-import { markReplacedSubscriptions } from "./replaced-topic.ts";
 
 interface DiscoveryPorts {
   readonly stateStore: StateStore;
@@ -153,4 +158,35 @@ const minuteMs = 60_000;
 function getNextListingTime({ lookedAt, since }: DiscoveredRecord): number {
   const unchangedMs = lookedAt - since;
   return lookedAt + (unchangedMs < minuteMs ? 0 : Math.min(unchangedMs, 10 * minuteMs));
+}
+
+/**
+ * Marks the subscriptions that are on the wrong SNS topic, because a deployment added, changed or
+ * removed the destination's `arn`. The next reconciliation unsubscribes them, and subscribes to the
+ * current topic. Returns whether there were any.
+ */
+async function markReplacedSubscriptions(
+  stateStore: StateStore,
+  config: BrokerConfig,
+  subscriptions: readonly Stored<SubscriptionRecord>[],
+): Promise<boolean> {
+  const replaced = subscriptions.filter(({ value }) => isOnReplacedTopic(config, value));
+  for (const stored of replaced) {
+    const { id, value } = stored;
+    await subscriptionRows(stateStore, value.topic).write(
+      id,
+      { ...value, state: "removing" },
+      stored,
+    );
+  }
+  return replaced.length > 0;
+}
+
+/** A subscription's ARN is its topic's ARN followed by an id. */
+function isOnReplacedTopic(config: BrokerConfig, { topic, arn = "" }: SubscriptionRecord): boolean {
+  const topicName = arn.split(":")[5];
+  if (topicName === undefined) return false;
+  const existing = findExisting(getOwnExisting(config), toDestination(topic));
+  if (existing) return !arn.startsWith(`${existing.arn}:`);
+  return !topicName.startsWith(resourcePrefix(config.network, config.broker));
 }

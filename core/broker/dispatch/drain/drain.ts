@@ -1,10 +1,15 @@
+import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { getBodyBucket, hasLargeMessages } from "../../../config/large-messages.ts";
+import { keepBody } from "../../../delivery/keep-body.ts";
+import type { Hash, WireMessage } from "../../../message/message.ts";
+import { isSafeKey, readWirePointer } from "../../../message/pointer.ts";
 import type { DrainRequest, DrainResult } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
+import type { BodyStore } from "../../../ports/bodies.ts";
 import type { BacklogReader, BacklogRecord } from "../../../ports/queues.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
 import { isFifoBacklog } from "../../backlog/queues.ts";
 import { createCollector, finishDrainedCopies } from "../../standby/dispatch.ts";
-import { keepResentBodies } from "../bodies/resent.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import {
   type BatchSummary,
@@ -15,7 +20,7 @@ import {
 } from "./pace.ts";
 import { needsRenewal, renewRecords } from "./renewal.ts";
 import { rerouteRecords, staysInQueue } from "./reroute.ts";
-import type { RerouteResult } from "./types.ts";
+import type { RerouteResult } from "./result.ts";
 import { UnmatchedMessages } from "./unmatched.ts";
 
 /**
@@ -314,4 +319,26 @@ function countHoldReasons(kept: readonly KeptRecord[]): DrainReport["heldByReaso
     if (holdPlan) counts[holdPlan.reason] = (counts[holdPlan.reason] ?? 0) + 1;
   }
   return counts;
+}
+
+/**
+ * Keeps the bodies of records that a drain has resent. Never throws: a body survives until a later
+ * renewal, and the function's monitor reports the failed call.
+ */
+async function keepResentBodies(
+  store: BodyStore,
+  config: BrokerConfig,
+  records: readonly WireMessage[],
+  hash: Hash,
+  now: number,
+): Promise<void> {
+  if (!hasLargeMessages(config)) return;
+  const bucket = getBodyBucket(config, config.broker, hash);
+  const keys = records
+    .flatMap((record) => readWirePointer(record) ?? [])
+    .filter((pointer) => pointer.bucket === bucket.name && isSafeKey(pointer.key))
+    .map(({ key }) => key);
+  await Promise.allSettled(
+    [...new Set(keys)].map((key) => keepBody(store, { bucket, key }, [], now)),
+  );
 }

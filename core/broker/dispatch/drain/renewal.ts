@@ -7,7 +7,7 @@ import type { IntakePorts } from "../intake/intake.ts";
 import { deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import type { MessageDeliveryResult, PlannedMessage } from "../shared/types.ts";
 import { createClaimKeyResolver } from "./reroute.ts";
-import type { RerouteResult } from "./types.ts";
+import type { RerouteResult } from "./result.ts";
 
 /** The `maxReceiveCount` of the queues that SpanMQ creates. */
 const defaultReceiveLimit = 1_000;

@@ -22,8 +22,7 @@ import { createEventBuffer } from "../shared/event-buffer.ts";
 import { createDecoder } from "../shared/source.ts";
 import type { DeliveryOptions, PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { resendPack, resendToLink, type UndeliveredQueue } from "./resend.ts";
-import { toRerouteResult } from "./result.ts";
-import type { RerouteResult } from "./types.ts";
+import { type RerouteResult, toRerouteResult } from "./result.ts";
 
 /** A queue whose messages can be routed again. */
 type RoutedQueue = BacklogQueue | SetAsideQueue;

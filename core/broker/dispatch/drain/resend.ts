@@ -19,7 +19,7 @@ import { noteUnparked } from "../../standby/dispatch.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { acquireRateSlots } from "../plan/rates.ts";
 import { getParkedFifoOrdering } from "../send/ordering.ts";
-import type { RerouteResult } from "./types.ts";
+import type { RerouteResult } from "./result.ts";
 
 export type UndeliveredQueue = Extract<DrainableQueue, { readonly to: "undelivered" }>;
 

@@ -4,7 +4,7 @@ import type { ViewReader } from "../../../ports/state.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
 import { compileSelector } from "../../../selector/compile.ts";
 import { isFifoBacklog } from "../../backlog/queues.ts";
-import type { RerouteResult } from "./types.ts";
+import type { RerouteResult } from "./result.ts";
 
 const maxRemembered = 1_000;
 

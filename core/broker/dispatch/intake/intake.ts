@@ -38,9 +38,8 @@ import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.
 import { expandMessage, withoutCopies } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
-import { planFeedRuns } from "../send/feed-run.ts";
 import { requiresSend } from "../send/requests.ts";
-import { deliverRun, planRun } from "../send/run.ts";
+import { deliverRun, planFeedRuns, planRun } from "../send/run.ts";
 import { deadLetterUndecodable } from "../send/undecodable.ts";
 import { createSettleExemption } from "../send/unsettled.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
