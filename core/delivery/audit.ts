@@ -21,7 +21,7 @@ export interface Audit<P> {
    * Records that some of a plan's targets accepted the message. The stored plan shrinks to the
    * remaining targets, and the next handler may take the claim over at once.
    *
-   * Crash window: if this write is lost or late, the targets that accepted get a second copy.
+   * Crash window: if this write is lost or late, the targets that accepted get a duplicate.
    */
   progress(claims: readonly ClaimProgress<P>[]): Promise<void>;
   /**

@@ -3,18 +3,19 @@ import type { LinkId } from "../ids.ts";
 import type { Hash, Message } from "../message/message.ts";
 import type { ClaimKey } from "./claim.ts";
 
-// A claim key decides which copies of a message count as duplicates of each other. The keys are
+// A claim key decides which arrivals of a message count as duplicates of each other. The keys are
 // stored in the audit table, so their format must not change.
 
 /**
  * Returns the claim key of an arriving message, for one of its destinations.
  *
- * Copies of a topic message share a key whatever route they took, so the first copy wins. The feed
+ * Arrivals of a topic message share a key whatever route they took, so the first one wins. The feed
  * sends to each link separately, so its keys include the link.
  *
- * A queue message's key includes its broker path. Otherwise two copies that pass each other between
- * brokers could both be dropped as duplicates, and the message would be lost. A message that is
- * replayed (sent back to an earlier broker) has a longer path, so it is not a duplicate either.
+ * A queue message's key includes its broker path. Otherwise two duplicates that pass each other
+ * between brokers could both be dropped as duplicates, and the message would be lost. A message
+ * that is replayed (sent back to an earlier broker) has a longer path, so it is not a duplicate
+ * either.
  */
 export function getArrivalKey(
   message: Pick<Message, "id" | "burial" | "brokerPath" | "bridgeTrail">,
@@ -22,7 +23,7 @@ export function getArrivalKey(
   destination: Destination,
   link?: LinkId,
 ): ClaimKey {
-  // A JMS bridge sends to a topic through the ingress queue if a link can deliver a copy too.
+  // A JMS bridge sends to a topic through the ingress queue if a link can deliver it too.
   const isBesideLink =
     sourceKind === "ingress" && destination.kind === "topic" && message.bridgeTrail !== undefined;
   const parts: string[] = [isBesideLink ? "inbound" : sourceKind, toDestinationKey(destination)];
@@ -32,11 +33,12 @@ export function getArrivalKey(
 }
 
 /**
- * Returns the claim key of a copy that a virtual destination made. It is the key that the copy
+ * Returns the claim key of a message that a virtual destination derived. It is the key that it
  * would have if the previous broker had made it, so the audit drops the second of the two.
  */
-export function getCopyKey(copy: Message): ClaimKey {
-  return getArrivalKey(copy, copy.brokerPath.length > 0 ? "inbound" : "ingress", copy.destination);
+export function getDerivedKey(message: Message): ClaimKey {
+  const source = message.brokerPath.length > 0 ? "inbound" : "ingress";
+  return getArrivalKey(message, source, message.destination);
 }
 
 /**

@@ -6,7 +6,7 @@ export type ClaimKey = string;
 
 /** The stored record that a handler has taken responsibility for sending a message. */
 export interface ClaimRecord<P> {
-  /** The SQS message id of the copy that was claimed. */
+  /** The SQS message id of the record that was claimed. */
   readonly owner: string;
   /** Random per invocation. Distinguishes a handler's own retried call from another handler. */
   readonly attempt: string;
@@ -35,8 +35,8 @@ export const clockSkewMarginMs = 5_000;
 /**
  * Decides what to do with a message whose key is already claimed.
  *
- * The claim's `owner` is ignored. SQS can give one copy to two handlers at once, so receiving the
- * same copy does not prove that the earlier handler has ended.
+ * The claim's `owner` is ignored. SQS can give one record to two handlers at once, so receiving the
+ * same record does not prove that the earlier handler has ended.
  */
 export function evaluateClaim(
   { state, attempt, claimedAt }: Omit<ClaimRecord<unknown>, "plan" | "owner">,

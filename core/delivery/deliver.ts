@@ -14,7 +14,7 @@ import { getDefiniteRejection, type Rejection } from "./rejection.ts";
 /** One message to send. Its plan `P` is stored with the claim. */
 export interface Delivery<P> {
   readonly key: ClaimKey;
-  /** The SQS message id of the copy being handled. */
+  /** The SQS message id of the record being handled. */
   readonly owner: string;
   readonly plan: P;
 }
@@ -117,7 +117,7 @@ async function claimAll<P, D extends Delivery<P>>(
   now: number,
 ): Promise<readonly (Claimed<D> | DeliveryResult<P, D>)[]> {
   if (deliveries.length === 0) return [];
-  // Each delivery has its own attempt id, so a second copy in the batch sees a foreign claim.
+  // Each delivery has its own attempt id, so a duplicate in the batch sees a foreign claim.
   const requests = deliveries.map((delivery, index) => {
     const { key, owner, plan } = delivery;
     return { delivery, claim: { key, owner, attempt: `${strategy.attempt}.${index}`, plan } };

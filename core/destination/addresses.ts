@@ -71,7 +71,7 @@ export function getBrokerAddresses(
       buildName("sys", `journal.${writer}.${primary}`),
     /** Holds the copies and receipts that this broker could not send to a standby yet. */
     pendingCopiesQueue: buildName("sys", "pending.copies"),
-    /** At a standby: the promotions, replays and journal maintenance that it has to do. */
+    /** At a standby: the promotions, replay jobs and journal maintenance that it has to do. */
     standbyTasksQueue: buildName("sys", "standby.tasks"),
     /** At a standby: the S3 bucket of its journals. Bucket names are global and at most 63 long. */
     get journalBucket(): string {

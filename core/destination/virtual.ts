@@ -8,7 +8,7 @@ import { isFifo } from "./fifo.ts";
 import { compileFilter, type DestinationFilter, isPattern } from "./filter.ts";
 import { isPlainDestination } from "./plain.ts";
 
-/** A rule that copies messages to other destinations. Rules are stored with the configuration. */
+/** A rule that forwards messages to other destinations. Rules are stored with the configuration. */
 export type VirtualDestination = CompositeRule | VirtualTopicRule | MirrorRule;
 
 export interface CompositeRule {
@@ -34,9 +34,9 @@ interface NamingRule {
 
 export interface VirtualTopicRule extends NamingRule {
   readonly type: "virtual-topic";
-  /** A queue gets a copy only if the message matches one of its consumers. */
+  /** A queue gets a derived message only if the message matches one of its consumers. */
   readonly selectorAware: boolean;
-  /** Messages that came from another broker are not copied. */
+  /** Messages that came from another broker are not forwarded. */
   readonly local: boolean;
 }
 
@@ -127,7 +127,7 @@ export function getImpliedQueue(
 
 /**
  * Returns a queue's mirror topic. A queue that consumes a mirror is not mirrored again, because
- * each copy could then produce another.
+ * each derived message could then produce another.
  */
 export function getMirrorTopic(
   config: VirtualConfig,
@@ -141,7 +141,7 @@ export function getMirrorTopic(
   return isPlainDestination(topic) && !consumesMirror ? topic : undefined;
 }
 
-/** Lists the names and patterns whose messages `rule` copies straight to `target`. */
+/** Lists the names and patterns whose messages `rule` forwards straight to `target`. */
 function listRuleSources(
   config: VirtualConfig,
   rule: VirtualDestination,
@@ -162,7 +162,7 @@ function listRuleSources(
   return isWiderThanRule && findRules(config, ruleSource).includes(rule) ? [ruleSource] : [];
 }
 
-/** Lists the names and patterns that rules of one type copy straight to `target`. */
+/** Lists the names and patterns that rules of one type forward straight to `target`. */
 export function listDirectSources(
   config: VirtualConfig,
   type: VirtualDestination["type"],

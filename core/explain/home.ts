@@ -37,7 +37,7 @@ export function explainHome(
     ...explainDisagreement(queue, brokers),
     ...explainMove(queue, brokers, now),
     ...[...brokers].flatMap(([broker, facts]) => [
-      ...explainReplay(queue, broker, facts, now),
+      ...explainRecovery(queue, broker, facts, now),
       ...explainUnserved(queue, home, broker, facts),
       ...explainMisplaced(queue, home, broker, facts),
     ]),
@@ -165,8 +165,8 @@ function explainMove(
   ];
 }
 
-/** The standby holds new messages during its replay. The old home holds them until it hears the end. */
-function explainReplay(
+/** The standby holds new messages during its recovery. The old home holds them until it hears the end. */
+function explainRecovery(
   queue: HomedQueue,
   broker: BrokerId,
   { state }: HomeFacts,

@@ -12,7 +12,7 @@ export interface BrokerState {
   readonly promotions?: readonly Promotion[] | undefined;
 }
 
-export interface TakeoverState extends BrokerState {
+export interface PromotionState extends BrokerState {
   readonly config: Pick<BrokerConfig, "broker" | "connectors" | "primaries">;
 }
 
@@ -49,8 +49,8 @@ export function findCoveringPromotion(
   );
 }
 
-/** Lists the promotions by which this broker has taken over a queue. A wildcard has none. */
-export function listTakeovers(state: TakeoverState, destination: Destination): Promotion[] {
+/** Lists the promotions that have moved a queue to this broker. A wildcard has none. */
+export function listOwnPromotions(state: PromotionState, destination: Destination): Promotion[] {
   return (state.promotions ?? []).filter(
     ({ from, to }) =>
       to === state.config.broker &&

@@ -4,8 +4,8 @@ import type { Hello } from "../message/hello.ts";
 import { createLinkRecord, isPeerUnavailable, type LinkRecord } from "./link.ts";
 
 /**
- * Updates a link's record for a probe that is about to be sent. `fellSilent` is true if the peer
- * has just become unavailable.
+ * Updates a link's record for a probe that is about to be sent. `becameUnavailable` is true if the
+ * peer has just become unavailable.
  *
  * A broker probes each outgoing link every minute, in any state. The probe carries a `Hello`, and
  * serves as handshake, key exchange and latency measurement.
@@ -15,11 +15,11 @@ export function decideProbe(
   link: LinkId,
   peerLeaseSeconds: number,
   now: number,
-): { readonly record: LinkRecord; readonly fellSilent: boolean } {
+): { readonly record: LinkRecord; readonly becameUnavailable: boolean } {
   const previous = stored ?? createLinkRecord(link);
   const isUnavailable = isPeerUnavailable(previous, peerLeaseSeconds, now);
   return {
-    fellSilent: isUnavailable && previous.state !== "waiting for peer",
+    becameUnavailable: isUnavailable && previous.state !== "waiting for peer",
     record: {
       ...previous,
       probedAt: now,

@@ -52,7 +52,7 @@ export function getCurrentHome(state: HomeState, queue: HomedQueue): BrokerId {
 }
 
 /** Whether a stored promotion covers a queue that has a home. */
-export function takesOverHome(state: HomeState, { from, to }: Promotion): boolean {
+export function movesHome(state: HomeState, { from, to }: Promotion): boolean {
   const queues = state.config.homes ?? [];
   return queues.some((queue) => findDemotion(state, from, toQueue(queue))?.to === to);
 }

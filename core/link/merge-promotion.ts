@@ -40,20 +40,20 @@ export function mergePromotion(
       progress,
     };
   }
-  if (sender === undefined) return updateReplay(stored, replayingUntil, now);
+  if (sender === undefined) return updateRecovery(stored, replayingUntil, now);
   if (promotion.isReplayed && promotion.from === self && !stored.isReplayed)
     return { ...stored, isReplayed: true };
   if (confirmedAt === undefined || stored.acknowledgedAt !== undefined) return stored;
   return { ...stored, acknowledgedAt: confirmedAt };
 }
 
-function updateReplay(stored: Promotion, until: number | undefined, now: number): Promotion {
+function updateRecovery(stored: Promotion, until: number | undefined, now: number): Promotion {
   const { replayingUntil, ...finished } = stored;
   if (replayingUntil === undefined) return stored;
   if (until !== undefined)
     return until > replayingUntil ? { ...stored, replayingUntil: until } : stored;
   const { progress } = stored;
-  // The time limit of the last stage starts when the replay ends.
+  // The time limit of the last stage starts when the recovery ends.
   return progress?.stage === "releasing"
     ? { ...finished, progress: { ...progress, since: now } }
     : finished;

@@ -3,7 +3,7 @@ import type { BrokerId } from "../ids.ts";
 import { idSchema } from "../message/wire/schema.ts";
 
 /**
- * An operator's decision that `to` takes over the protected queues of `from`. Each of the two
+ * An operator's decision that `to` serves the protected queues of `from`. Each of the two
  * brokers stores the latest decision between them, whatever its direction.
  */
 export const promotionSchema = z.object({
@@ -11,15 +11,15 @@ export const promotionSchema = z.object({
   to: idSchema<BrokerId>(),
   /** Orders the decisions between two brokers. It is at least the time of the decision. */
   epoch: z.int(),
-  /** `from` is healthy and moves its messages itself, so no copies are replayed. */
+  /** `from` is healthy and moves its messages itself, so no copies are recovered. */
   isPlanned: z.boolean().exactOptional(),
   /** The decision ends a promotion, so both brokers deliver their own messages again. */
   isEnded: z.boolean().exactOptional(),
-  /** Set at `to` while it replays copies. New FIFO messages wait until then, at the latest. */
+  /** Set at `to` while it recovers copies. New FIFO messages wait until then, at the latest. */
   replayingUntil: z.int().exactOptional(),
   /** When `from` stored the decision. `to` has this field once `from` has confirmed it. */
   acknowledgedAt: z.int().exactOptional(),
-  /** Set at `from` once `to` has reported the end of its replay. */
+  /** Set at `from` once `to` has reported the end of its recovery. */
   isReplayed: z.boolean().exactOptional(),
 });
 export interface Promotion extends Readonly<z.output<typeof promotionSchema>> {
@@ -32,13 +32,13 @@ export interface PromotionProgress {
   /**
    * Only the standby of a forced promotion has the two middle stages, which order its FIFO messages.
    * - `routing`: the views of the protected queues are being updated.
-   * - `clearing`: the standby parks its own backlogs, because the replayed messages are earlier.
-   * - `releasing`: the replay runs, and then the parked messages follow it.
+   * - `clearing`: the standby parks its own backlogs, because the recovered messages are earlier.
+   * - `releasing`: the recovery runs, and then the parked messages follow it.
    */
   readonly stage: "routing" | "clearing" | "releasing" | "done";
   /** When the stage began. */
   readonly since: number;
-  /** The standby had taken over before, or before a table restore, so it skips `clearing`. */
+  /** The standby was promoted before, or before a table restore, so it skips `clearing`. */
   readonly isRepeat?: true;
 }
 
@@ -62,7 +62,7 @@ export function getNextEpoch(previous: Promotion | undefined, now: number): numb
   return Math.max(now, (previous?.epoch ?? 0) + 1);
 }
 
-/** Whether the decision takes over from a broker that may have failed. */
+/** Whether the decision replaces a broker that may have failed. */
 export function isForced({ isPlanned, isEnded }: Promotion): boolean {
   return !isPlanned && !isEnded;
 }
@@ -71,7 +71,7 @@ export function getPeer({ from, to }: Promotion, self: BrokerId): BrokerId {
   return from === self ? to : from;
 }
 
-export function isReplaying({ replayingUntil = 0 }: Promotion, now: number): boolean {
+export function isRecovering({ replayingUntil = 0 }: Promotion, now: number): boolean {
   return now < replayingUntil;
 }
 

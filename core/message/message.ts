@@ -63,19 +63,19 @@ export interface Message {
   readonly properties: Readonly<Record<string, PropertyValue>>;
   /** The producer's SQS or SNS attributes. They remain attributes as long as they fit. */
   readonly native: NativeAttributes;
-  /** How often the message was re-sent to its queue to stay within SQS's limits. */
+  /** The renewal count: how often the message was resent to its queue to stay within SQS's limits. */
   readonly copies: number;
   /**
    * The dead-letter id. It distinguishes a message's dead letters and redrives, which share `id`.
    */
   readonly burial?: string;
-  /** Identifies the copies that virtual destinations have made. See `routing/copy-marks.ts`. */
+  /** Identifies what virtual destinations have derived. See `routing/derivation-marks.ts`. */
   readonly copyMarks?: readonly string[];
   /** Identifies where JMS bridges have taken the message from. See `jms-bridge/echo.ts`. */
   readonly bridgeTrail?: readonly string[];
   /**
    * A FIFO message's place in its group, as `<first queue>:<SQS sequence number>`. Set only in
-   * networks with a standby, which replays a group in this order.
+   * networks with a standby, which recovers a group in this order.
    */
   readonly position?: string;
   readonly recovery?: Recovery;
@@ -83,8 +83,8 @@ export interface Message {
 
 /**
  * How a message was recovered.
- * - `promoted`: a promotion replayed the standby's copy.
- * - `late`: it reached the standby after that replay, so later messages may have overtaken it.
+ * - `promoted`: a promotion recovered the standby's copy.
+ * - `late`: it reached the standby after that recovery, so later messages may have overtaken it.
  * - `replayed`: an operator delivered it again with `spanmq replay`.
  */
 export const recoveries = ["promoted", "late", "replayed"] as const;

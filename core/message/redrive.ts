@@ -27,12 +27,11 @@ export function prepareRedrive(
 ): Message | undefined {
   // A message that a consumer returns is dead-lettered or moved as it is.
   if (readConsumerReturn(record)) return undefined;
-  if (
+  const reason = readReason(record.attributes)?.reason ?? "";
+  const isDeadLetter =
     getOriginalDestination(header) !== undefined ||
-    ["expired", "redelivery-limit", "unrecoverable"].includes(
-      readReason(record.attributes)?.reason ?? "",
-    )
-  ) {
+    ["expired", "redelivery-limit", "unrecoverable"].includes(reason);
+  if (isDeadLetter) {
     // The new dead-letter id derives from the SQS id, so a redelivery of this record gets the same.
     return reviveDeadLetter(message, hash(`redrive|${record.id}`).slice(0, 16));
   }
@@ -45,12 +44,12 @@ export function prepareRedrive(
 
 /**
  * Undoes `asDeadLetter`. Other brokers may have seen the message before it expired, so it gets a
- * new dead-letter id (`burial`) to pass their duplicate detection. A queue message may also visit
+ * new dead-letter id to pass their duplicate detection. A queue message may also visit
  * them again.
  */
 export function reviveDeadLetter(
   { originalDestination: _, ...message }: Message,
-  burial: string,
+  deadLetterId: string,
 ): Message {
   const {
     [failureCauseProperty]: _cause,
@@ -63,7 +62,7 @@ export function reviveDeadLetter(
   return {
     ...message,
     properties,
-    burial,
+    burial: deadLetterId,
     expiration: 0,
     // Restart the count of how often the broker resent the message to its own queue.
     copies: 0,

@@ -111,7 +111,7 @@ export type ParkReason =
   | "link-not-started"
   | "breaker-open"
   | "behind-parked"
-  /** FIFO: a promotion is about to replay earlier messages. */
+  /** FIFO: a promotion is about to recover earlier messages. */
   | "behind-replay";
 type DropReason =
   | "redelivery-limit"

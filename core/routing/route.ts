@@ -107,7 +107,7 @@ export function routeTopic(
   // A new topic's SNS subscriptions may not be active yet, so a publish could be lost.
   if (now < view.readyAt) return { action: "retry", reason: "not-ready", destination };
   if (view.virtual) {
-    // Dispatch makes the copies from the feed queue, which only a publish reaches.
+    // Dispatch derives messages from the feed queue, which only a publish reaches.
     const target = { to: "topic", destination } as const;
     return { action: "send", target, destination, reason: "virtual-destination" };
   }

@@ -19,7 +19,7 @@ export type LinkCandidate = CandidateBase & {
   readonly link: LinkId;
   /** The destination is only statically included. No remote consumer is known. */
   readonly isStatic?: true;
-  /** The peer has taken over the queue. It gets every message, whatever its path or hop count. */
+  /** The peer has been promoted. It gets every message, whatever its path or hop count. */
   readonly isPromoted?: true;
   /**
    * Topics: messages with a timestamp up to this time also go through the feed (see `isFeedOnly`),
@@ -94,7 +94,7 @@ export interface DestinationView {
   readonly subscribers?: Subscribers;
   /** Topics: the subscribers with selectors that dispatch delivers to itself. */
   readonly choosy?: readonly FilteredSubscriber[];
-  /** Set if dispatch copies the messages of this topic's feed or this queue's backlog elsewhere. */
+  /** Set if dispatch derives messages from those in this topic's feed or this queue's backlog. */
   readonly virtual?: {
     /** The names of a virtual topic's existing consumer queues. */
     readonly consumerQueues: readonly string[];

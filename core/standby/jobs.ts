@@ -20,7 +20,7 @@ export const jobRequestSchema = z.discriminatedUnion("job", [
   z.object({
     job: z.literal("promote"),
     ...commonFields,
-    /** The oldest copies to replay, or all of them. It is for consumers that send no receipts. */
+    /** The oldest copies to recover, or all of them. It is for consumers that send no receipts. */
     since: z.union([z.int(), z.literal("all")]).exactOptional(),
     /** The name, pattern or composite that `since` applies to. By default it applies to all. */
     sinceFor: idSchema<DestinationKey>().exactOptional(),
@@ -41,13 +41,13 @@ export const jobRequestSchema = z.discriminatedUnion("job", [
 ]);
 export type JobRequest = Readonly<z.output<typeof jobRequestSchema>>;
 
-/** The progress of a promotion or replay. */
+/** The progress of a promotion or replay job. */
 export interface JobRecord {
   readonly request: JobRequest;
   /**
    * - `flushing`: the journal queues are being written to the bucket.
    * - `sending`: the messages are counted, and are being sent.
-   * - `done`: the standby has routed them. A promotion still replays copies that arrive later.
+   * - `done`: the standby has routed them. A promotion still recovers copies that arrive later.
    * - `refused`: nothing was changed, for the reason in `why`.
    */
   readonly phase: "flushing" | "sending" | "done" | "refused";
@@ -82,7 +82,7 @@ export interface JobState {
   readonly hasSent?: true;
   /** An operator cancelled the promotion before it sent anything, so it withdraws its decision. */
   readonly isCancelled?: true;
-  /** An operator stopped the replay. The job must then finish without the journal's bucket. */
+  /** An operator stopped the recovery. The job must then finish without the journal's bucket. */
   readonly isStopped?: true;
   /** A promotion has finished with the queues, and recovers the durable subscriptions. */
   readonly hasRouted?: true;
@@ -92,7 +92,7 @@ export interface JobState {
   readonly topicsFlushedAt?: number;
   /** The topic whose copies a promotion is counting or sending for its subscriptions. */
   readonly topic?: DestinationKey;
-  /** The next copy that a replay, or a promotion for its subscriptions, counts or sends. */
+  /** The next copy that a replay job, or a promotion for its subscriptions, counts or sends. */
   readonly cursor?: { readonly page: number; readonly offset: number };
   /** The lowest count of the queues that the job waits for, and when it was reached. */
   readonly wait?: { readonly since: number; readonly lowest: number; readonly lowestAt: number };

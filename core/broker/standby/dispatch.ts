@@ -39,10 +39,10 @@ export function notePlans(
   planned: readonly PlannedMessage[],
 ): void {
   if (!copies) return;
-  for (const { ref, message, isCopy, plan, onwardLinks = [] } of planned) {
+  for (const { ref, message, isDerived, plan, onwardLinks = [] } of planned) {
     for (const link of onwardLinks)
       if (copyForReceiver(copies, link, message)) copies.refs.add(ref);
-    if (isCopy && needsCopy(message, plan) && copies.copy(copies.config.broker, message))
+    if (isDerived && needsCopy(message, plan) && copies.copy(copies.config.broker, message))
       copies.refs.add(ref);
   }
   for (const { message, plan } of planned) if (plan.action === "drop") copies.close(message);
@@ -50,7 +50,7 @@ export function notePlans(
   for (const { ref, message } of messages) {
     const parts = planned.filter((entry) => entry.ref === ref);
     if (parts.some((entry) => isSameDestination(entry.message, message))) continue;
-    const successors = parts.filter(({ isCopy }) => isCopy).map((entry) => entry.message);
+    const successors = parts.filter(({ isDerived }) => isDerived).map((entry) => entry.message);
     if (successors.length > 0) copies.close(message, successors);
   }
 }
@@ -74,7 +74,7 @@ export async function noteAccepted(
   for (const delivery of accepted) {
     const { plan, message } = delivery;
     const link = getPlanLink(plan);
-    // Replaying a copy of such a message would put it back ahead of the earlier ones.
+    // Recovering a copy of such a message would put it back ahead of the earlier ones.
     if (plan.reason === "behind-replay") continue;
     if (link !== undefined) {
       const isParked = plan.action === "park";

@@ -21,7 +21,7 @@ import type { DeliveryOptions } from "../dispatch/shared/types.ts";
 import { keepBehindSetAside } from "../set-aside/routing.ts";
 import { toForwarded } from "./dispatch.ts";
 import { checkParkedReceipts } from "./journal/parked-receipts.ts";
-import { awaitsReplay, markIfLate } from "./routing.ts";
+import { awaitsRecovery, markIfLate } from "./routing.ts";
 
 interface ParkedMessage {
   readonly record: BacklogRecord;
@@ -51,12 +51,12 @@ export async function recoverParked(
     if (arrival.arrival !== "message") continue;
     const { message } = arrival;
     const demotion = findDemotion(broker, self, message.destination);
-    const takeover = findDemotion(broker, peer, message.destination);
+    const promotion = findDemotion(broker, peer, message.destination);
     if (demotion && isForced(demotion)) toForward.push({ record, message });
-    else if (!takeover || !isForced(takeover)) continue;
+    else if (!promotion || !isForced(promotion)) continue;
     else if (
-      takeover.progress?.stage === "routing" ||
-      (queue.fifo && precedesRelease(broker, message, takeover, now))
+      promotion.progress?.stage === "routing" ||
+      (queue.fifo && precedesRelease(broker, message, promotion, now))
     )
       waiting.push({ record, status: "stays", retryAt: now + rejectedRetryMs });
     else toRelease.push({ record, message });
@@ -81,7 +81,9 @@ function precedesRelease(
   promotion: Promotion,
   now: number,
 ): boolean {
-  return promotion.progress?.stage === "clearing" || awaitsReplay(broker, message, promotion, now);
+  return (
+    promotion.progress?.stage === "clearing" || awaitsRecovery(broker, message, promotion, now)
+  );
 }
 
 /** Drops the messages that the primary got and has finished with, and releases the others. */
@@ -107,7 +109,7 @@ async function releaseUnconsumed(
 /**
  * Routes messages at the standby as if they had been to the primary and back. The primary may have
  * accepted one, and its copy then has the same path and claim key, so the audit drops one of them.
- * The primary may also have delivered one, so they are marked like replayed messages.
+ * The primary may also have delivered one, so they are marked like recovered messages.
  */
 async function release(
   ports: IntakePorts,
@@ -150,7 +152,7 @@ async function release(
   });
 }
 
-/** Sends a demoted broker's messages with their path unchanged, as the standby has replayed them. */
+/** Sends a demoted broker's messages with their path unchanged, as the standby has recovered them. */
 async function forwardToStandby(
   ports: IntakePorts,
   broker: BrokerRecord,

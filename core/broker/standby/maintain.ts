@@ -4,8 +4,8 @@ import type { Stored } from "../../ports/state.ts";
 import { isRunning, type JobRecord } from "../../standby/jobs.ts";
 import { reportFault } from "../health/faults.ts";
 import { jobRows, leaseRows } from "../state/rows.ts";
-import { scheduleLateReplays } from "./jobs/late-replays.ts";
-import { findCurrentJob, replayLateCopies } from "./jobs/promote.ts";
+import { scheduleLateRecoveries } from "./jobs/late-recovery.ts";
+import { findCurrentJob, recoverLateCopies } from "./jobs/promote.ts";
 import { reviewRefused } from "./journal/admission.ts";
 import { foldJournal } from "./journal/fold.ts";
 import { refreshSummary } from "./journal/summary.ts";
@@ -36,13 +36,13 @@ async function maintainJournal(
   primary: BrokerId,
   promotion: JobRecord | undefined,
 ): Promise<void> {
-  if (promotion) await scheduleLateReplays(context, promotion);
+  if (promotion) await scheduleLateRecoveries(context, promotion);
   const fold = await foldJournal(context, primary);
   if (fold === "unfinished") await reportSlowFold(context, primary);
   // Until every segment is folded, counts are out of date and receipts are missing.
   if (fold !== "idle" && fold !== "done") return;
   await refreshSummary(context, primary, fold === "idle");
-  if (promotion) await replayLateCopies(context, promotion);
+  if (promotion) await recoverLateCopies(context, promotion);
 }
 
 /** A long fold reports only every other minute. */

@@ -3,8 +3,8 @@ import { listOutgoingConnectors } from "../../config/outgoing-connectors.ts";
 import { findStandby } from "../../config/standby.ts";
 import { viewPropagationMs } from "../../config/timing.ts";
 import { isFifo } from "../../destination/fifo.ts";
-import { canCarryPromotion, findDemotion, listTakeovers } from "../../link/demotion.ts";
-import { getStageDeadline, isForced, isReplaying, type Promotion } from "../../link/promotion.ts";
+import { canCarryPromotion, findDemotion, listOwnPromotions } from "../../link/demotion.ts";
+import { getStageDeadline, isForced, isRecovering, type Promotion } from "../../link/promotion.ts";
 import type { Message } from "../../message/message.ts";
 import type { BrokerRecord } from "../../model/records.ts";
 import type { StateStore } from "../../ports/state.ts";
@@ -36,7 +36,7 @@ export function markArrivalIfLate(broker: BrokerRecord, routable: RoutableMessag
   const isUnmarkedArrival = inboundLink && sentAt !== undefined && !message.recovery;
   const isLate =
     isUnmarkedArrival &&
-    listTakeovers(broker, message.destination).some(
+    listOwnPromotions(broker, message.destination).some(
       (promotion) =>
         isForced(promotion) &&
         promotion.from === message.brokerPath.at(-1) &&
@@ -59,7 +59,7 @@ export function mayBeRecovered(broker: BrokerRecord, { destination }: Message): 
 /**
  * Whether a promotion has replaced the route in a claim's plan.
  * - A home has moved. On its old route, the rest of the message's group would overtake it.
- * - A forced demotion has taken the link away. The standby may have replayed the message, and only
+ * - A forced demotion has taken the link away. The standby may have recovered the message, and only
  *   the standby can drop the repeat.
  */
 export function isSupersededByPromotion(
@@ -74,10 +74,10 @@ export function isSupersededByPromotion(
 }
 
 /**
- * Orders a FIFO queue at the standby after a forced promotion: first the replayed messages, then
+ * Orders a FIFO queue at the standby after a forced promotion: first the recovered messages, then
  * those that waited here for the primary, then new ones. Returns undefined to route as usual.
  */
-export function planBehindReplay(
+export function planBehindRecovery(
   broker: BrokerRecord,
   routable: RoutableMessage,
   view: DestinationView,
@@ -86,11 +86,12 @@ export function planBehindReplay(
   const { message, heldIn, sentAt } = routable;
   const { destination } = message;
   const reason = "behind-replay";
-  for (const promotion of listTakeovers(broker, destination).filter(isForced)) {
+  for (const promotion of listOwnPromotions(broker, destination).filter(isForced)) {
     if (sentAt !== undefined && mustWaitAtSource(broker, message, promotion, now))
       return { action: "retry", reason, destination };
     const { from, to, progress } = promotion;
-    // The primary's messages are earlier than those it still had, so they stay at the front.
+    // Messages that the primary had already forwarded precede the recovered ones, so only the rest
+    // of the backlog is parked.
     const isOwnBacklog = heldIn?.to === "queue" && message.brokerPath.at(-1) !== from;
     if (progress?.stage !== "clearing" || !isOwnBacklog || hasSharedConsumers(view.candidates))
       continue;
@@ -103,10 +104,11 @@ export function planBehindReplay(
 }
 
 /**
- * Whether a message must still wait for a forced promotion's replay. For a queue with a home, that
- * wait has no deadline, because the message would then overtake those that are not recovered yet.
+ * Whether a message must still wait for a forced promotion's recovery. For a queue with a home,
+ * that wait has no deadline, because the message would then overtake those that are not recovered
+ * yet.
  */
-export function awaitsReplay(
+export function awaitsRecovery(
   { config }: BrokerRecord,
   { destination }: Message,
   promotion: Promotion,
@@ -114,7 +116,7 @@ export function awaitsReplay(
 ): boolean {
   return findHomedQueue(config, destination)
     ? promotion.replayingUntil !== undefined
-    : isReplaying(promotion, now);
+    : isRecovering(promotion, now);
 }
 
 function mustWaitAtSource(
@@ -128,7 +130,7 @@ function mustWaitAtSource(
   const stage = isOverdue ? "done" : promotion.progress?.stage;
   if (message.brokerPath.at(-1) === promotion.from)
     return stage === "routing" || stage === "clearing";
-  return stage !== "done" || awaitsReplay(broker, message, promotion, now);
+  return stage !== "done" || awaitsRecovery(broker, message, promotion, now);
 }
 
 /** A subscription that cannot be recovered must not stop the topic's other subscribers for good. */
@@ -148,7 +150,7 @@ export async function findRecoveringTopics(
   const wasPromoted = promotions.some(({ to, epoch }) => to === config.broker && isRecent(epoch));
   const candidates = views
     .filter(({ destination }) => isFifo(destination))
-    .filter(({ choosy }) => choosy?.some(({ madeAt }) => madeAt !== undefined))
+    .filter(({ choosy: subscribers }) => subscribers?.some(({ madeAt }) => madeAt !== undefined))
     // A view can show a recovered subscription before the cached record shows its promotion.
     .filter(({ changedAt }) => wasPromoted || now < changedAt + viewPropagationMs);
   if (candidates.length === 0) return [];

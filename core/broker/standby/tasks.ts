@@ -15,9 +15,9 @@ import { ConflictError } from "../state/conflict.ts";
 import { withLease } from "../state/lease.ts";
 import { jobRows, readBrokerRecord } from "../state/rows.ts";
 import { Job } from "./jobs/job.ts";
-import { runLateReplay, scheduleLateReplays } from "./jobs/late-replays.ts";
+import { runLateRecovery, scheduleLateRecoveries } from "./jobs/late-recovery.ts";
 import { advancePromotion } from "./jobs/promote.ts";
-import { advanceReplay, findReplayRefusal } from "./jobs/replay.ts";
+import { advanceReplayJob, findReplayJobRefusal } from "./jobs/replay-job.ts";
 import type { StandbyContext, StandbyPorts } from "./ports.ts";
 
 /** A task starts a job, or runs its next step. */
@@ -42,7 +42,7 @@ export async function runTask(
   const task = taskSchema.safeParse(parseJson(record.body)).data;
   if (!task) return deadLetterTask(ports, record);
   const context = await loadContext(ports);
-  if ("resume" in task && task.isLate) return runLateReplay(context, task.resume);
+  if ("resume" in task && task.isLate) return runLateRecovery(context, task.resume);
   if (!("resume" in task)) await createJob(context, task, record.sentAt);
   const id = "resume" in task ? task.resume : task.id;
   const job = await withLease(context, getJobLease(id), async (keep) => {
@@ -55,7 +55,7 @@ export async function runTask(
   });
   if (job === "busy") return resumeJob(context, id, retrySeconds).then(() => undefined);
   if (job && isRunning(job)) await resumeJob(context, id, job.why ? retrySeconds : 1);
-  else if (job) await scheduleLateReplays(context, job);
+  else if (job) await scheduleLateRecoveries(context, job);
   return job;
 }
 
@@ -109,7 +109,7 @@ function findRefusal(
   const { config } = context.broker;
   if (!listPrimariesOf(config, config.broker).includes(request.from))
     return `broker ${config.broker} is not a standby of ${request.from}, so it has no copies`;
-  return request.job === "promote" ? undefined : findReplayRefusal(context, request);
+  return request.job === "promote" ? undefined : findReplayJobRefusal(context, request);
 }
 
 /** A step that fails is repeated. Its error goes into the job's row, and into a fault. */
@@ -117,12 +117,12 @@ async function runStep(job: Job): Promise<JobRecord> {
   const { context, request } = job;
   try {
     const why = job.record.state ? undefined : findRefusal(context, request, job.record.startedAt);
-    if (why !== undefined) job.update({ phase: "refused", why });
+    if (why !== undefined) job.updateRecord({ phase: "refused", why });
     else if (request.job === "promote") await advancePromotion(job as Job<typeof request>);
-    else await advanceReplay(job as Job<typeof request>);
+    else await advanceReplayJob(job as Job<typeof request>);
   } catch (thrown) {
     const error = describeError(thrown);
-    job.update({ why: error });
+    job.updateRecord({ why: error });
     const what = `cannot continue a ${request.job} job for ${request.from}`;
     const fault = { id: getJobLease(request.id), what, resource: request.id, error };
     await reportFault(context.stateStore, fault, context.clock());

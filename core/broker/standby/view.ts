@@ -1,7 +1,7 @@
 import type { DemandGroup } from "../../demand/demand.ts";
 import type { LinkSource } from "../../demand/link-demand.ts";
 import { isPattern } from "../../destination/filter.ts";
-import { canCarryPromotion, findDemotion, listTakeovers } from "../../link/demotion.ts";
+import { canCarryPromotion, findDemotion, listOwnPromotions } from "../../link/demotion.ts";
 import type { Promotion } from "../../link/promotion.ts";
 import type { DestinationView, LinkCandidate } from "../../routing/view.ts";
 import type { DestinationSnapshot } from "../control/shared/snapshot.ts";
@@ -39,7 +39,7 @@ export function withoutDemotedDemand(
 ): LinkSource {
   const { connector, groups } = source;
   const demotion = findOwnDemotion(snapshot);
-  const demoted = listTakeovers(snapshot, snapshot.destination).map(({ from }) => from);
+  const demoted = listOwnPromotions(snapshot, snapshot.destination).map(({ from }) => from);
   if (demotion ? connector.to !== demotion.to : demoted.includes(connector.to))
     return { connector, groups: [], isStatic: false };
   const isCutOff = ({ path }: DemandGroup): boolean => path.some((id) => demoted.includes(id));

@@ -12,7 +12,7 @@ export interface Lease {
    * True if the previous lease expired unreleased. Its holder may write stale data until its
    * invocation times out.
    */
-  readonly isTakenOver: boolean;
+  readonly followsExpiredLease: boolean;
 }
 
 /**
@@ -56,7 +56,7 @@ async function writeLease(
     // Writing `undefined` deletes the row, unless another invocation has acquired the lease.
     await rows.tryWrite(name, undefined, { revision });
   };
-  return { release, isTakenOver: previous !== undefined };
+  return { release, followsExpiredLease: previous !== undefined };
 }
 
 /** Extends a lease if that is due. Throws if another invocation has acquired it. */

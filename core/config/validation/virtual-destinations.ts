@@ -22,10 +22,10 @@ interface Composite {
   readonly path: KeyPath;
 }
 
-/** How a copy reaches a composite rule. */
+/** How a derived message reaches a composite rule. */
 interface Step {
   readonly composite: Composite;
-  /** The destinations that the copy passes on the way. */
+  /** The destinations that the derived message passes on the way. */
   readonly via: readonly string[];
 }
 
@@ -70,7 +70,7 @@ function listComposites({ id, virtualDestinations = [] }: BrokerDefinition): Com
   );
 }
 
-/** Searches the rules of all brokers together, because copies cross links. */
+/** Searches the rules of all brokers together, because messages cross links. */
 function findCycle(brokers: readonly BrokerDefinition[]): ConfigFault[] {
   const rules = keepDistinct(brokers.flatMap((broker) => broker.virtualDestinations ?? []));
   if (rules.size > maxDistinctRules) {
@@ -117,7 +117,7 @@ function describeCycle(start: Composite, steps: readonly Step[]): ConfigFault {
   return invalidValue(start.path, start.rule.forwardTo, problem);
 }
 
-/** A composite's copy reaches another composite directly, or through a mirror or virtual topic. */
+/** A composite's derived message reaches another composite directly, or through a mirror or virtual topic. */
 function createSuccessorLookup(
   composites: readonly Composite[],
   otherRules: VirtualConfig,

@@ -157,7 +157,10 @@ function buildBrokerFields({ copies, copyMarks, position, recovery }: Message) {
 
 function buildHopFields<B extends BrokerId | undefined>(message: Message, broker: B) {
   return {
-    v: message.burial === undefined ? headerVersions.withoutBurial : headerVersions.withBurial,
+    v:
+      message.burial === undefined
+        ? headerVersions.withoutDeadLetterId
+        : headerVersions.withDeadLetterId,
     id: message.id,
     from: broker,
     path: [...message.brokerPath],

@@ -11,7 +11,7 @@ import { parseJsonAttribute } from "./text.ts";
  * Values of the header field `v`. The signature covers `v`, so the version proves whether a message
  * was signed with or without a dead-letter id (`burial`). Readers of version 1 accept all three.
  */
-export const headerVersions = { original: 1, withoutBurial: 2, withBurial: 3 } as const;
+export const headerVersions = { original: 1, withoutDeadLetterId: 2, withDeadLetterId: 3 } as const;
 
 /**
  * The highest known version. A header that older readers must refuse sets `min` to it. Releases up
@@ -68,7 +68,7 @@ const headerSchema = z.object({
   copies: z.int().min(0).exactOptional(),
   /** The dead-letter id, which distinguishes the dead letters of one message. */
   burial: idSchema<string>().exactOptional(),
-  /** Hashes that identify the copies that virtual destinations have already made. */
+  /** Hashes that identify the messages that virtual destinations have already derived. */
   copyMarks: z.array(z.string()).exactOptional(),
   position: z.string().exactOptional(),
   recovery: z.enum(recoveries).exactOptional(),
@@ -82,7 +82,7 @@ export type Header = z.output<typeof headerSchema>;
 
 /** The fast path: checking common fields directly is much cheaper than running the schema. */
 const commonFieldChecks: Readonly<Record<string, (value: unknown) => boolean>> = {
-  v: (value) => value === headerVersions.original || value === headerVersions.withoutBurial,
+  v: (value) => value === headerVersions.original || value === headerVersions.withoutDeadLetterId,
   timestamp: Number.isSafeInteger,
   expiration: Number.isSafeInteger,
   priority: Number.isSafeInteger,

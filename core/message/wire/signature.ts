@@ -112,7 +112,7 @@ function isDeadLetterIdAuthentic(
 ): boolean {
   if (v === headerVersions.original) return true;
   // The version is signed too. If it promises a dead-letter id, then the id was removed.
-  if (burial === undefined) return v !== headerVersions.withBurial;
+  if (burial === undefined) return v !== headerVersions.withDeadLetterId;
   return (
     burialSig !== undefined &&
     verify(kid, buildDeadLetterIdText(hopText, burial), burialSig) === "valid"

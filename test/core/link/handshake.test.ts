@@ -37,39 +37,39 @@ describe("decideProbe", () => {
       stored: undefined,
       now: 5,
       state: "waiting for peer",
-      fellSilent: false,
+      becameUnavailable: false,
     },
     {
       rule: "a started link stays started",
       stored: started,
       now: 2_000,
       state: "started",
-      fellSilent: false,
+      becameUnavailable: false,
     },
     {
       rule: "a link waits for its peer after the lease expires",
       stored: started,
       now: 11_000,
       state: "waiting for peer",
-      fellSilent: true,
+      becameUnavailable: true,
     },
     {
       rule: "lease expiry is reported only once",
       stored: { ...started, state: "waiting for peer" as const },
       now: 12_000,
       state: "waiting for peer",
-      fellSilent: false,
+      becameUnavailable: false,
     },
     {
       rule: "the lease also expires when configurations differ",
       stored: { ...started, state: "configuration differs" as const },
       now: 11_000,
       state: "waiting for peer",
-      fellSilent: true,
+      becameUnavailable: true,
     },
-  ])("$rule", ({ stored, now, state, fellSilent }) => {
+  ])("$rule", ({ stored, now, state, becameUnavailable }) => {
     const decided = decideProbe(stored, link, lease, now);
-    expect(decided).toMatchObject({ fellSilent, record: { link, state, probedAt: now } });
+    expect(decided).toMatchObject({ becameUnavailable, record: { link, state, probedAt: now } });
   });
 });
 

@@ -70,7 +70,7 @@ describe("a link whose peer closed at 1500", () => {
 
   test("stays closed when probed and reports no lease expiry", () => {
     expect(decideProbe(closed, link, 3_600, 2_000)).toEqual({
-      fellSilent: false,
+      becameUnavailable: false,
       record: { ...closed, probedAt: 2_000 },
     });
   });

@@ -18,7 +18,7 @@ import { listKnownDestinations } from "../maintenance/deploy.ts";
 import type { DestinationSnapshot } from "../shared/snapshot.ts";
 import type { ControlPorts } from "../shared/types.ts";
 
-const replaysPerSecond = 50;
+const advisoriesPerSecond = 50;
 
 /**
  * Lists the clients that subscribe to an advisory topic or wildcard in the broker record. Both
@@ -90,7 +90,7 @@ async function requestCurrentState(
       to: identity.self,
       event,
       // A new SQS queue needs a second before it can be used.
-      delaySeconds: 1 + (Math.floor(index / replaysPerSecond) % 600),
+      delaySeconds: 1 + (Math.floor(index / advisoriesPerSecond) % 600),
     })),
   );
 }

@@ -62,7 +62,12 @@ export async function probeLink(
     .find(({ openedAt }) => openedAt !== undefined && openedAt === breakerOpenedAt);
   // This probe was scheduled for a circuit breaker that has closed since.
   if (breakerOpenedAt !== undefined && !testedBreaker) return { destinations: [] };
-  const { record: probed, fellSilent } = decideProbe(stored?.value, link, config.peerLease, now);
+  const { record: probed, becameUnavailable } = decideProbe(
+    stored?.value,
+    link,
+    config.peerLease,
+    now,
+  );
   const checked = await checkLinkRemoval(ports, config, connector, probed, now);
   const record = withReportedState(stored?.value, checked, connector, now);
   const sendResult = await ports.probes.send({
@@ -79,7 +84,7 @@ export async function probeLink(
   });
   return {
     destinations: [
-      ...(fellSilent ? await resetPeerSync(ports.stateStore, link) : []),
+      ...(becameUnavailable ? await resetPeerSync(ports.stateStore, link) : []),
       // Without traffic over the link, only its probes show that its direct routes must end.
       ...(isLinkFailing(stored?.value) ? listDirectQueueKeys(config) : []),
     ],

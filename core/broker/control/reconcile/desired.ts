@@ -146,9 +146,10 @@ function planTopicRouting(
   // A subscription outlives its client's lease, so that a paused client loses no messages.
   const subscribed = consumers.filter((presence) => isSubscribed(presence, now));
   const candidates = buildLinkCandidates(demand, getStoppedLinks(snapshot));
-  // Peers must learn which copies this broker has made, or they would repeat them. Only dispatch
-  // can add that to the message, so `paced` routes every link through the feed. That starts before
-  // the first consumer queue exists, because SNS and the feed both deliver during a switch.
+  // Peers must learn which messages this broker has derived, or they would repeat them. Only
+  // dispatch can add that to the message, so `paced` routes every link through the feed. That
+  // starts before the first consumer queue exists, because SNS and the feed both deliver during a
+  // switch.
   const links = virtual
     ? candidates.map((link) => ({ ...link, paced: true as const }))
     : candidates;

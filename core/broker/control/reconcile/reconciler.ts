@@ -81,7 +81,7 @@ async function applyWithLease(
   try {
     // If this run changes nothing, the previous holder's stale writes can still succeed. Run again
     // once that invocation must have timed out.
-    if (lease.isTakenOver)
+    if (lease.followsExpiredLease)
       await scheduleReconcile(ports, key, createRequested, ports.handlerTimeoutMs / 1_000);
     return await reconcileUnderLease(ports, broker, key, createRequested, now);
   } finally {

@@ -26,10 +26,10 @@ export interface FailureSummary {
 
 /** Another account normally confirms a subscription within seconds. */
 const maxConfirmationMs = 60_000;
-/** Earlier retries are scheduled as events. Later ones are left to the tick. */
+/** For this long after the first failure, events schedule the retries. Then the tick does. */
 const quickRetryPeriodMs = 60_000;
 const minRetryMs = 2_000;
-/** Bounds the link's row. Each failing topic is reported again every minute, and so moves up. */
+/** Bounds the link's row. A topic that does not fit is added once another has recovered. */
 const maxTopicsPerLink = 20;
 
 /** Summarises a topic's failed subscriptions. `subscriptions` are its rows after this run. */
@@ -46,7 +46,7 @@ export function summarizeFailures(
     ...failed.map((each) => each.since),
   );
   const summary = { failed, since, error: first.error };
-  // SNS is throttling if some retries succeed, so the rest need not wait for the tick.
+  // If a retry has just succeeded, SNS was only throttling, so retry the others soon.
   const failedBefore = new Set(
     snapshot.subscriptions.filter(({ value }) => value.failure).map(({ id }) => id),
   );

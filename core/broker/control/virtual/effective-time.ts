@@ -11,9 +11,9 @@ import { destinationRows, viewRows } from "../../state/rows.ts";
 import { readFeedSubscription } from "../subscriptions/lookup.ts";
 
 /**
- * Returns when copying takes effect for a virtual or composite topic, or for a target of one.
- * Copies are made from the feed, so an earlier message may get none. Returns Infinity while the
- * feed is not subscribed, and 0 if there is nothing to wait for.
+ * Returns when forwarding takes effect for a virtual or composite topic, or for a target of one.
+ * Dispatch derives messages from the feed, so it may miss an earlier one. Returns Infinity while
+ * the feed is not subscribed, and 0 if there is nothing to wait for.
  */
 export async function readVirtualEffectiveTime(
   stateStore: StateStore,

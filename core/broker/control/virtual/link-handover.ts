@@ -14,7 +14,7 @@ const handoverCheckMs = 30_000;
  * Lists the links' SNS subscriptions that must stay although their topic has become virtual. Such a
  * topic reaches its links through the feed. Unsubscribing a link would lose messages if the feed is
  * not in effect yet, or if SNS is still retrying deliveries to an unreachable peer. While both
- * routes exist, a target queue can get a second copy.
+ * routes exist, a target queue can get a duplicate.
  */
 export function listRetainedSubscriptions(
   { subscriptions, links }: DestinationSnapshot,

@@ -35,7 +35,7 @@ import { patternScope } from "../shared/snapshot.ts";
 export interface VirtualState {
   /** The destination must exist even without consumers, so that plain producers can send to it. */
   readonly isNeeded: boolean;
-  /** The addition to the destination's routing table that makes dispatch copy its messages. */
+  /** The addition to the destination's routing table that makes dispatch expand its messages. */
   readonly view: DestinationView["virtual"];
   readonly consumers: VirtualConsumers;
 }
@@ -69,7 +69,7 @@ export async function readVirtualState(
     : [];
 
   // The built-in rule for `VirtualTopic.>` also applies to brokers that never configured it. By
-  // itself it therefore creates no topic, and copies a topic only once it has consumer queues.
+  // itself it therefore creates no topic, and expands a topic only once it has consumer queues.
   const hasQueues = consumerQueues.length > 0;
   const isNamed = rules.some((rule) => rule.source === toDestinationKey(source));
   const isActive =
@@ -107,7 +107,7 @@ async function readConsumedPatterns(
 
 /**
  * Lists the existing queues and the `implied` ones, which their first message creates. Omits queues
- * that are being removed, because further copies would stop them from draining.
+ * that are being removed, because further messages would stop them from draining.
  */
 async function listQueues(
   stateStore: StateStore,
@@ -188,7 +188,7 @@ function listAllTargets(
 /**
  * Lists the targets whose consumers should attract the source's messages from other brokers. A
  * mirror has none, because watching a queue must not move its messages. A `local` virtual topic has
- * none, because it does not copy messages from other brokers.
+ * none, because it does not expand messages from other brokers.
  */
 function listRuleTargets(
   rule: VirtualDestination,

@@ -14,7 +14,7 @@ const defaultReceiveLimit = 1_000;
 
 /**
  * True if a record has used half of its queue's receive limit, or was sent before `olderThan`.
- * Records sent since the drain started are excluded, so a drain never renews its own copies.
+ * Records sent since the drain started are excluded, so a drain never renews a message twice.
  *
  * Every drain raises a waiting message's receive count. Without renewal, SQS would eventually
  * dead-letter it or delete it at the end of its retention period.
@@ -38,8 +38,8 @@ export function needsRenewal(
  * resent unchanged instead if it is parked or set aside, belongs to a subscription, cannot be decoded
  * or has no room for the header.
  *
- * Crash window: a crash between send and delete leaves two copies. The next drain drops the old one
- * if its resend was claimed in the audit table, but a consumer may receive both first.
+ * Crash window: a crash between send and delete leaves two records. The next drain drops the old
+ * one if its resend was claimed in the audit table, but a consumer may receive both first.
  */
 export async function renewRecords(
   ports: IntakePorts,

@@ -181,7 +181,7 @@ function createDeliveryOptions(broker: BrokerRecord, queue: RoutedQueue): Delive
 }
 
 /**
- * Replaces a message that was sent straight to a composite's SQS queue with its copies. A message
+ * Replaces a message that was sent straight to a composite's SQS queue with derived ones. A message
  * that the queue's own consumers may receive, or that matches no target, is left as it is.
  */
 async function forwardIfComposite(
@@ -191,8 +191,8 @@ async function forwardIfComposite(
   now: number,
 ): Promise<readonly RoutableMessage[]> {
   if (!mayWithhold(config, routable.message.destination)) return [routable];
-  const { isWithheld, copies } = await expandMessage(ports, config, routable, now);
-  return isWithheld && copies.length > 0 ? copies : [routable];
+  const { isWithheld, derived } = await expandMessage(ports, config, routable, now);
+  return isWithheld && derived.length > 0 ? derived : [routable];
 }
 
 async function requestMissingTargets(
@@ -211,13 +211,13 @@ async function requestMissingTargets(
  * its own id, the audit table would then drop it as a duplicate.
  */
 export function createClaimKeyResolver(queue: RoutedQueue) {
-  return ({ ref, isCopy, message }: PlannedMessage): ClaimKey => {
+  return ({ ref, isDerived, message }: PlannedMessage): ClaimKey => {
     const key = getBacklogClaimKey(getBacklogKey(queue), ref);
-    return isCopy ? `${key}|${toDestinationKey(message.destination)}` : key;
+    return isDerived ? `${key}|${toDestinationKey(message.destination)}` : key;
   };
 }
 
-/** `copies` counts renewals within one queue, so it restarts when the message leaves. */
+/** The stored field `copies` counts renewals within one queue, so it restarts when the message leaves. */
 function resetRenewalCount(planned: PlannedMessage): PlannedMessage {
   return { ...planned, message: { ...planned.message, copies: 0 } };
 }

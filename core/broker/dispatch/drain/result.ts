@@ -33,9 +33,9 @@ export function toRerouteResult(
   result: MessageDeliveryResult | undefined,
   now: number,
 ): RerouteResult {
-  if (planned.isCopy) {
+  if (planned.isDerived) {
     // A renewal resends an old record's `planned` message before SQS expires it. Omit that field,
-    // or this one copy would replace the original and the other targets would lose theirs.
+    // or this message would replace the original and the other targets would lose theirs.
     const isDone = result ? isComplete(result) : planned.plan.action === "drop";
     return isDone
       ? { record, status: "moved" }

@@ -35,7 +35,7 @@ import {
 } from "../bodies/arrivals.ts";
 import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
-import { expandMessage, withoutCopies } from "../plan/virtual.ts";
+import { expandMessage, unexpanded } from "../plan/virtual.ts";
 import { adviseOfMessages } from "../send/advisories.ts";
 import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
 import { requiresSend } from "../send/requests.ts";
@@ -252,23 +252,23 @@ async function planWave(
     if (plan) withoutBody.push({ ...routable, plan });
     else routables.push(routable);
   }
-  // Virtual destinations copy a message to other queues and topics. For a topic, this happens on
+  // Virtual destinations derive messages for other queues and topics. For a topic, this happens on
   // the feed, because a direct SNS publish skips the ingress.
   const expansions = await Promise.all(
     routables.map((routable) =>
       source.kind === "feed" || routable.message.destination.kind === "queue"
         ? expandMessage(ports, broker.config, routable, now)
-        : withoutCopies(routable),
+        : unexpanded(routable),
     ),
   );
-  const copies = expansions.flatMap((expansion) => expansion.copies);
+  const derived = expansions.flatMap((expansion) => expansion.derived);
   const originals = expansions
     .filter(({ isWithheld }) => !isWithheld)
     .map(({ original }) => original);
-  // A forward-only composite withholds the original from its own consumers. If it made no copy
+  // A forward-only composite withholds the original from its own consumers. If it derived nothing
   // either, the record gets a drop plan, which deletes it.
   const withheld = expansions
-    .filter((expansion) => expansion.isWithheld && expansion.copies.length === 0)
+    .filter((expansion) => expansion.isWithheld && expansion.derived.length === 0)
     .map(
       ({ original }): PlannedMessage => ({
         ...original,
@@ -281,7 +281,7 @@ async function planWave(
     ...(source.kind === "feed"
       ? await planFeedRoutes(ports, originals, broker, now, source.isTopicFeed)
       : await planRoutes(ports, originals, broker, now)),
-    ...(copies.length > 0 ? await planRoutes(ports, copies, broker, now) : []),
+    ...(derived.length > 0 ? await planRoutes(ports, derived, broker, now) : []),
     ...withheld,
     ...withoutBody,
   ];

@@ -1,5 +1,5 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
-import { getArrivalKey, getCopyKey, getRecordedKey } from "../../../delivery/claim-keys.ts";
+import { getArrivalKey, getDerivedKey, getRecordedKey } from "../../../delivery/claim-keys.ts";
 import { isRedriven } from "../../../message/dead-letter.ts";
 import type { Hash } from "../../../message/message.ts";
 import { getPlanLink } from "../../../routing/plan.ts";
@@ -19,7 +19,7 @@ export function createArrivalKeyResolver(
   const redrivenRefs = new Set([...records.filter(isRedriven), ...redriven].map(({ ref }) => ref));
   const due = arrivals.filter((arrival) => arrival.arrival === "message" && arrival.wasScheduled);
   const dueRefs = new Set(due.map(({ ref }) => ref));
-  return ({ ref, message, plan, isCopy }) => {
+  return ({ ref, message, plan, isDerived }) => {
     // Several subscriptions can fail on one message. Each counts as a consumer's own report.
     if (source.kind === "exhausted")
       return getArrivalKey({ ...message, id: ref }, "ingress", message.destination);
@@ -27,7 +27,7 @@ export function createArrivalKeyResolver(
     if (plan.action === "fan-out" && plan.recorded)
       return getRecordedKey(plan.recorded, identity, hash);
     // A scheduled message that a promotion has moved here can also arrive from its former broker.
-    if (isCopy || dueRefs.has(ref)) return getCopyKey(identity);
+    if (isDerived || dueRefs.has(ref)) return getDerivedKey(identity);
     return getArrivalKey(identity, source.kind, message.destination, getPlanLink(plan));
   };
 }

@@ -27,10 +27,10 @@ export type RecordOutcome = Disposition & {
 /** Waiting for earlier messages is no failure, so a message should move soon after it ends. */
 const maxWaitRetrySeconds = 10;
 /**
- * A promotion's replay has no time limit, and SQS dead-letters a record after 300 receives. After
+ * A promotion's recovery has no time limit, and SQS dead-letters a record after 300 receives. After
  * this many, each retry takes a second longer, so that the rest last for eight hours.
  */
-const quickReplayRetries = 60;
+const quickRecoveryRetries = 60;
 /** These retries outlast a home move. The usual back-off then keeps a record for four days. */
 const quickWaitRetries = 80;
 
@@ -70,7 +70,7 @@ export function toPackOutcome(
 ): RecordOutcome {
   const retried = unpacked.find(({ action }) => action === "retry");
   const steps = unpacked.flatMap((outcome) => outcome.steps);
-  return { ref, ...copyDisposition(retried), steps, unpacked };
+  return { ref, ...toDisposition(retried), steps, unpacked };
 }
 
 /**
@@ -95,7 +95,7 @@ export function toRunOutcomes(
 
 /** Retries an unprocessed record together with the earlier record that blocks its FIFO group. */
 export function retryBehindGroup({ ref }: TransportRecord, blocker: RecordOutcome): RecordOutcome {
-  return { ref, ...copyDisposition(blocker), steps: [toRetryStep("behind-its-group")] };
+  return { ref, ...toDisposition(blocker), steps: [toRetryStep("behind-its-group")] };
 }
 
 /** Retries an unprocessed record at once, because this invocation is about to time out. */
@@ -139,11 +139,11 @@ function getRetryDelaySeconds(
   if (isShortWait && receiveCount <= quickWaitRetries)
     return Math.min(seconds, maxWaitRetrySeconds);
   if (plan.reason !== "behind-replay") return seconds;
-  const extraSeconds = Math.max(0, receiveCount - quickReplayRetries);
+  const extraSeconds = Math.max(0, receiveCount - quickRecoveryRetries);
   return Math.min(seconds, maxWaitRetrySeconds + extraSeconds);
 }
 
-function copyDisposition(outcome: RecordOutcome | undefined): Disposition {
+function toDisposition(outcome: RecordOutcome | undefined): Disposition {
   return outcome?.action === "retry"
     ? { action: "retry", delaySeconds: outcome.delaySeconds }
     : { action: "delete" };

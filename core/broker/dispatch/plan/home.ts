@@ -7,7 +7,7 @@ import { type FifoBlockers, planWaitForLink } from "../../../routing/fifo.ts";
 import { getLinkLane, type Plan } from "../../../routing/plan.ts";
 import type { RateLimitedLinks } from "../../../routing/route.ts";
 import { type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
-import { planBehindReplay } from "../../standby/routing.ts";
+import { planBehindRecovery } from "../../standby/routing.ts";
 import type { RoutableMessage } from "../shared/types.ts";
 
 interface HomeContext {
@@ -32,8 +32,8 @@ export function planHomeRoute(context: HomeContext, routable: RoutableMessage): 
   const self = broker.config.broker;
   if (isPausedByMove(context, routable))
     return { action: "retry", reason: "home-moving", destination };
-  const behindReplay = planBehindReplay(broker, routable, view, now);
-  if (behindReplay) return behindReplay;
+  const behindRecovery = planBehindRecovery(broker, routable, view, now);
+  if (behindRecovery) return behindRecovery;
 
   const route = getCurrentHome(broker, queue) === self ? undefined : findHomeRoute(queue, self);
   if (route) return planWaitForPeer(context, routable, route) ?? planLinkSend(context, route.link);
@@ -62,9 +62,9 @@ function planWaitForPeer(
   if (sentAt === undefined) return undefined;
   const promotion = findPromotionBetween(broker, from, to);
   if (promotion) {
-    // The standby's replay sends this broker's earlier messages to the same inbound queue.
-    const awaitsReplay = promotion.from === from && isForced(promotion) && !promotion.isReplayed;
-    return awaitsReplay ? { action: "retry", reason: "behind-replay", destination } : undefined;
+    // The standby's recovery sends this broker's earlier messages to the same inbound queue.
+    const awaitsRecovery = promotion.from === from && isForced(promotion) && !promotion.isReplayed;
+    return awaitsRecovery ? { action: "retry", reason: "behind-replay", destination } : undefined;
   }
   if (!inboundLink || !message.brokerPath.includes(to)) return undefined;
   const why = `brokers ${from} and ${to} name different homes: deploy both from one network file`;

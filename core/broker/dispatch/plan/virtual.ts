@@ -15,7 +15,7 @@ import {
 import type { Message } from "../../../message/message.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import { evaluateAdmission } from "../../../routing/admission.ts";
-import { addCopyMarks, isAlreadyCopied } from "../../../routing/copy-marks.ts";
+import { addDerivationMarks, isAlreadyDerived } from "../../../routing/derivation-marks.ts";
 import { matchesSelectors } from "../../../routing/selector-match.ts";
 import { compileSelector } from "../../../selector/compile.ts";
 import type { RoutableMessage } from "../shared/types.ts";
@@ -26,7 +26,7 @@ export interface Expansion {
   readonly original: RoutableMessage;
   /** A composite only forwards this message, so its own consumers do not get the original. */
   readonly isWithheld: boolean;
-  readonly copies: readonly RoutableMessage[];
+  readonly derived: readonly RoutableMessage[];
 }
 
 interface Context extends Pick<PlanPorts, "views" | "identity"> {
@@ -41,11 +41,11 @@ interface Forwarding {
 }
 
 /**
- * Makes the copies that virtual destinations require, including copies of copies. It reads nothing
- * for a destination without rules.
+ * Derives a message for each target of a virtual destination, also through other ones. It reads
+ * nothing for a destination without rules.
  *
- * Crash window: each copy has its own record in the audit table, so a redelivery sends only the
- * copies that are not yet marked as sent.
+ * Crash window: each derived message has its own claim, so a redelivery sends only the
+ * messages that are not yet marked as sent.
  */
 export async function expandMessage(
   { views, identity }: Pick<PlanPorts, "views" | "identity">,
@@ -55,27 +55,31 @@ export async function expandMessage(
 ): Promise<Expansion> {
   const { message, ref } = routable;
   if (findRules(config, message.destination).length === 0 || !isAdmitted(config, routable, now))
-    return withoutCopies(routable);
+    return unexpanded(routable);
 
   const context = { views, identity, config, message };
   const { targets, isWithheld } = await applyRules(context, message.destination);
   const recipients = await resolveRecipients(context, targets);
-  if (recipients.length === 0) return { ...withoutCopies(routable), isWithheld };
+  if (recipients.length === 0) return { ...unexpanded(routable), isWithheld };
 
-  const copyMarks = addCopyMarks(message, config.broker, recipients, identity.hash);
+  const copyMarks = addDerivationMarks(message, config.broker, recipients, identity.hash);
   const marked = { ...message, copyMarks };
   return {
     original: { ...routable, message: marked },
     isWithheld,
-    copies: recipients.map((target) => ({ ref, message: readdress(marked, target), isCopy: true })),
+    derived: recipients.map((target) => ({
+      ref,
+      message: readdress(marked, target),
+      isDerived: true,
+    })),
   };
 }
 
-export function withoutCopies(original: RoutableMessage): Expansion {
-  return { original, isWithheld: false, copies: [] };
+export function unexpanded(original: RoutableMessage): Expansion {
+  return { original, isWithheld: false, derived: [] };
 }
 
-/** An expired or excluded message is not copied. Routing drops or dead-letters it once. */
+/** An expired or excluded message is not expanded. Routing drops or dead-letters it once. */
 function isAdmitted(
   { broker, connectors, destinationPolicies = [] }: BrokerConfig,
   { message, inboundLink, consumerReport }: RoutableMessage,
@@ -104,7 +108,7 @@ async function resolveRecipients(
   const recipients: Destination[] = [];
   for (const target of pending) {
     const key = toDestinationKey(target);
-    if (visited.has(key) || isAlreadyCopied(message, target, config, identity.hash)) continue;
+    if (visited.has(key) || isAlreadyDerived(message, target, config, identity.hash)) continue;
     visited.add(key);
     const forwarding = await applyRules(context, target);
     if (!forwarding.isWithheld) recipients.push(target);
@@ -164,7 +168,8 @@ async function listConsumerQueues(
 
   const queueViews = await views.read(queues.map(toDestinationKey));
   return queues.filter((queue) => {
-    // A wildcard consumer's queue may not exist yet. The copy creates it and is then planned again.
+    // A wildcard consumer's queue may not exist yet. The message creates it and is then planned
+    // again.
     const view = queueViews.get(toDestinationKey(queue));
     return !view || view.candidates.some((candidate) => matchesSelectors(candidate, message));
   });

@@ -66,7 +66,7 @@ export function assignClaimKeys(
 }
 
 /**
- * Bypasses the audit for destinations whose policy sets `enableAudit: false`. A copied or unpacked
+ * Bypasses the audit for destinations whose policy sets `enableAudit: false`. A derived or unpacked
  * message is always audited, because retrying one would otherwise repeat the others of its record.
  * So is a recovered message, because a standby's job repeats its sends after a crash, and one
  * whose producer set a `deduplicationId`.

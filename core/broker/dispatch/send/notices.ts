@@ -1,4 +1,4 @@
-import { getCopyKey, getDeduplicationId } from "../../../delivery/claim-keys.ts";
+import { getDeduplicationId, getDerivedKey } from "../../../delivery/claim-keys.ts";
 import { isComposite } from "../../../destination/composite.ts";
 import {
   type Destination,
@@ -46,7 +46,7 @@ export async function notifyRequesters(
   const notices = finished.flatMap((request) => toNotice(ports.identity, request, now) ?? []);
   if (notices.length === 0) return;
   const options: DeliveryOptions = {
-    getClaimKey: ({ message }) => getCopyKey(message),
+    getClaimKey: ({ message }) => getDerivedKey(message),
     onRejection: "hold",
     broker,
   };

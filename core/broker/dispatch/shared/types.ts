@@ -23,8 +23,8 @@ export interface RoutableMessage {
   readonly arrivedAt?: number;
   /** The destination's queue or private queue that a drain read it from. */
   readonly heldIn?: BacklogQueue;
-  /** Set if a virtual destination has just made this copy. */
-  readonly isCopy?: true;
+  /** Set if a virtual destination has just derived this message. */
+  readonly isDerived?: true;
   /** Set if a consumer returned the message because it expired or used up its deliveries. */
   readonly consumerReport?: ConsumerReport | undefined;
 }

@@ -2,7 +2,7 @@ import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
-import { listTakeovers } from "../../../link/demotion.ts";
+import { listOwnPromotions } from "../../../link/demotion.ts";
 import type { ControlEvent } from "../../../model/events.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
@@ -44,7 +44,7 @@ export async function withHandover(
 ): Promise<ViewContent> {
   const { destination } = snapshot;
   if (destination.kind !== "queue" || !isFifo(destination) || view.home) return view;
-  return applyTakeovers(snapshot, await applyCandidateChange(ports, snapshot, view, now));
+  return applyOwnPromotions(snapshot, await applyCandidateChange(ports, snapshot, view, now));
 }
 
 /** Carries the stored handover over, and starts or extends one if groups leave a route. */
@@ -101,16 +101,16 @@ async function applyCandidateChange(
 }
 
 /**
- * Adapts a FIFO handover to this broker's takeovers. It does not wait for a failed primary, whose
- * messages a replay brings instead. Its backlog can get a demoted broker's messages.
+ * Adapts a FIFO handover to this broker's promotions. It does not wait for a failed primary, whose
+ * messages the recovery brings instead. Its backlog can get a demoted broker's messages.
  */
-function applyTakeovers(snapshot: DestinationSnapshot, view: ViewContent): ViewContent {
+function applyOwnPromotions(snapshot: DestinationSnapshot, view: ViewContent): ViewContent {
   const { handover: running, ...rest } = view;
   const { destination, candidates } = view;
   const handover = running && withoutLinksToFailedPeers(running, snapshot, destination);
   if (!handover) return rest;
   // `findAwaitedHandover` lets those messages in. Their broker's counts must then include the backlog.
-  const admitsPeer = candidates.length === 0 && listTakeovers(snapshot, destination).length > 0;
+  const admitsPeer = candidates.length === 0 && listOwnPromotions(snapshot, destination).length > 0;
   if (!admitsPeer || handover.peerBacklog) return { ...rest, handover };
   return { ...rest, handover: { ...handover, peerBacklog: {} } };
 }

@@ -11,7 +11,7 @@ import type { PolicyValues } from "../../../policy/policy.ts";
 import type { Plan } from "../../../routing/plan.ts";
 import { type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
 import type { PlannedMessage, RoutableMessage } from "../../dispatch/shared/types.ts";
-import { planBehindReplay } from "../../standby/routing.ts";
+import { planBehindRecovery } from "../../standby/routing.ts";
 import { findSourceRoute, planDuringHandover } from "../rules/hold.ts";
 import { isPaused } from "../rules/planned.ts";
 import { findAwaitedHandover } from "../rules/promotion.ts";
@@ -43,8 +43,8 @@ export function planWithHandover(
   const policy = getPolicy(view.destination);
   const message = withoutDetour(received, view, broker.config.broker, policy);
   const routable = { ...received, message };
-  const behindReplay = planBehindReplay(broker, routable, view, now);
-  if (behindReplay) return behindReplay;
+  const behindRecovery = planBehindRecovery(broker, routable, view, now);
+  if (behindRecovery) return behindRecovery;
   if (routable.sentAt !== undefined && isPaused(message, view, now))
     return { action: "retry", reason: "handover" };
 

@@ -1,6 +1,6 @@
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
-import { listTakeovers, type TakeoverState } from "../../../link/demotion.ts";
+import { listOwnPromotions, type PromotionState } from "../../../link/demotion.ts";
 import type { Message } from "../../../message/message.ts";
 import type { FormerRoute, Handover } from "../../../routing/handover.ts";
 import type { DestinationView } from "../../../routing/view.ts";
@@ -21,12 +21,12 @@ const pauseGapMs = 30_000;
 const circularWaitMs = 30_000;
 
 export function leadsToDemoted(
-  state: TakeoverState,
+  state: PromotionState,
   { destination }: DestinationView,
   route: FormerRoute,
 ): boolean {
   const peer = route.to === "link" && findOutgoingConnector(state.config, route.link)?.to;
-  return listTakeovers(state, destination).some(({ from }) => from === peer);
+  return listOwnPromotions(state, destination).some(({ from }) => from === peer);
 }
 
 /** Whether a consumer reads the route, so that it becomes empty whatever its stage. */

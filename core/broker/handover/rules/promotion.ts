@@ -4,22 +4,22 @@ import {
 } from "../../../config/outgoing-connectors.ts";
 import type { Destination } from "../../../destination/destination.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
-import { listTakeovers, type TakeoverState } from "../../../link/demotion.ts";
+import { listOwnPromotions, type PromotionState } from "../../../link/demotion.ts";
 import { isForced } from "../../../link/promotion.ts";
 import type { Message } from "../../../message/message.ts";
 import type { Handover } from "../../../routing/handover.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 
 /*
- * Suppose that `eu` is promoted and takes over a queue from `us`. The link from `eu` to `us` stops
+ * Suppose that `eu` is promoted in place of `us`. The link from `eu` to `us` stops
  * being a candidate, so a handover at `eu` would wait for the messages that it had sent there. The
  * functions in this file run at `eu`, and decide when to wait for that link:
  *
- * - After a forced promotion, never. `us` may be down, and the replay brings its messages instead.
+ * - After a forced promotion, never. `us` may be down, and the recovery brings its messages instead.
  * - After a planned promotion, until `us` has sent those messages back. `findAwaitedHandover` has
  *   the one exception.
  *
- * `listTakeovers` returns the promotions of this broker. In each, `from` is the demoted broker.
+ * `listOwnPromotions` returns the promotions of this broker. In each, `from` is the demoted broker.
  */
 
 /**
@@ -28,10 +28,10 @@ import type { DestinationView } from "../../../routing/view.ts";
  */
 export function withoutLinksToFailedPeers(
   handover: Handover,
-  state: TakeoverState,
+  state: PromotionState,
   destination: Destination,
 ): Handover | undefined {
-  const forcedPromotions = listTakeovers(state, destination).filter(isForced);
+  const forcedPromotions = listOwnPromotions(state, destination).filter(isForced);
   return withoutLinksTo(
     forcedPromotions.map(({ from }) => from),
     handover,
@@ -51,13 +51,13 @@ export function withoutLinksToFailedPeers(
 export function findAwaitedHandover(
   { brokerPath }: Message,
   { destination, candidates, handover }: DestinationView,
-  state: TakeoverState,
+  state: PromotionState,
 ): Handover | undefined {
   if (!handover) return undefined;
   const isNewToThisBroker = !brokerPath.includes(state.config.broker);
   const mayJoinBacklog = candidates.length === 0 && isNewToThisBroker;
   const previousBroker = brokerPath.at(-1);
-  const ignoredPromotions = listTakeovers(state, destination).filter(
+  const ignoredPromotions = listOwnPromotions(state, destination).filter(
     (promotion) => isForced(promotion) || (mayJoinBacklog && previousBroker === promotion.from),
   );
   return withoutLinksTo(
@@ -72,12 +72,12 @@ export function findAwaitedHandover(
  * that link would be too low, because the peer would leave out the backlog that it will send back.
  */
 export function isPeerDemotionUnconfirmed(
-  state: TakeoverState,
+  state: PromotionState,
   link: LinkId,
   destination: Destination,
 ): boolean {
   const peer = findOutgoingConnector(state.config, link)?.to;
-  return listTakeovers(state, destination).some(
+  return listOwnPromotions(state, destination).some(
     ({ from, acknowledgedAt }) => from === peer && acknowledgedAt === undefined,
   );
 }
@@ -86,7 +86,7 @@ export function isPeerDemotionUnconfirmed(
 function withoutLinksTo(
   peers: readonly BrokerId[],
   handover: Handover,
-  { config }: TakeoverState,
+  { config }: PromotionState,
 ): Handover | undefined {
   if (peers.length === 0) return handover;
   const links = listOutgoingConnectors(config).flatMap(({ link, to }) =>

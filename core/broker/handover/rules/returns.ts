@@ -1,6 +1,6 @@
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import type { LinkId } from "../../../ids.ts";
-import type { TakeoverState } from "../../../link/demotion.ts";
+import type { PromotionState } from "../../../link/demotion.ts";
 import { findPromotionBetween, type Promotion } from "../../../link/promotion.ts";
 import type { PolicyValues } from "../../../policy/policy.ts";
 import type { FifoRoute, FormerRoute, Handover } from "../../../routing/handover.ts";
@@ -30,7 +30,7 @@ interface CandidateChange {
 export function markReturns(
   handover: Handover,
   { before, after, policy }: CandidateChange,
-  state: TakeoverState,
+  state: PromotionState,
 ): Handover {
   const gained = listLinks(after).filter((link) => !leadTo(before, link));
   const replays = policy.replayWhenNoConsumers;
@@ -60,7 +60,7 @@ export function listNewReturnLinks(
 
 /** Whether the route's peer may have been demoted until some moment of this handover. */
 export function leadsToFormerlyDemoted(
-  state: TakeoverState,
+  state: PromotionState,
   { holdsAtSourceUntil }: Handover,
   route: FifoRoute,
 ): boolean {
@@ -93,7 +93,7 @@ export function removeEmptyRoute(
 }
 
 function findPromotionOver(
-  { config, promotions = [] }: TakeoverState,
+  { config, promotions = [] }: PromotionState,
   route: FifoRoute,
 ): Promotion | undefined {
   const peer = route.to === "link" ? findOutgoingConnector(config, route.link)?.to : undefined;

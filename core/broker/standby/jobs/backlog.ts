@@ -25,7 +25,7 @@ import {
 import { readIndexes, readJson } from "../journal/read.ts";
 import type { StandbyContext } from "../ports.ts";
 
-/** The open stays of one queue that a promotion replays. */
+/** The open stays of one queue that a promotion recovers. */
 export interface Backlog {
   readonly primary: BrokerId;
   readonly index: QueueIndex;

@@ -14,7 +14,7 @@ const saveIntervalMs = 1_000;
 const maxRecordDelayMs = 30_000;
 const minPatienceMs = 5_000;
 
-/** The job that one step works on. `save` writes its changes to the job's row. */
+/** The job that one step works on. Changes stay in memory until `save` writes the job's row. */
 export class Job<Request extends JobRequest = JobRequest> {
   readonly context: StandbyContext;
   readonly request: Request;
@@ -31,26 +31,27 @@ export class Job<Request extends JobRequest = JobRequest> {
     this.#revision = row.revision;
   }
 
+  /** What the next step needs to resume. The rest of the record is progress for the operator. */
   get state(): JobState {
     return this.record.state ?? {};
   }
 
-  update(changes: Partial<JobRecord>): void {
+  updateRecord(changes: Partial<JobRecord>): void {
     this.record = { ...this.record, ...changes };
   }
 
-  remember(changes: JobState): void {
-    this.update({ state: { ...this.state, ...changes } });
+  updateState(changes: JobState): void {
+    this.updateRecord({ state: { ...this.state, ...changes } });
   }
 
   /** Lets the next `waitForQueues` start afresh. */
   resetWait(): void {
     const { wait: _wait, wasWaitOver: _over, ...state } = this.state;
-    this.update({ state });
+    this.updateRecord({ state });
   }
 
   finish(why: string | undefined = this.state.warning): void {
-    this.update({ phase: "done", ...(why !== undefined && { why }) });
+    this.updateRecord({ phase: "done", ...(why !== undefined && { why }) });
   }
 
   addProgress(destination: DestinationKey, { sent, failures }: SendReport): void {
@@ -60,15 +61,17 @@ export class Job<Request extends JobRequest = JobRequest> {
       const failed = (count.failed ?? 0) + failures.length;
       return { ...count, sent: count.sent + sent.length, ...(failed > 0 && { failed }) };
     });
-    this.update({ destinations });
+    this.updateRecord({ destinations });
     if (failures.length > 0)
-      this.remember({ warning: `some messages of ${destination} cannot be sent (${failures[0]})` });
+      this.updateState({
+        warning: `some messages of ${destination} cannot be sent (${failures[0]})`,
+      });
   }
 
   async save(): Promise<void> {
     const { stateStore, clock } = this.context;
     await this.#keep();
-    this.update({ updatedAt: clock() });
+    this.updateRecord({ updatedAt: clock() });
     const previous = { revision: this.#revision };
     this.#revision = await jobRows(stateStore).write(this.request.id, this.record, previous);
   }
@@ -78,7 +81,7 @@ export class Job<Request extends JobRequest = JobRequest> {
   }
 }
 
-/** Returns true, and sets the time in `field`, once the pages have the journal queues' records. */
+/** Waits for the journal queues and folds their records. Then sets `field` and returns true. */
 export async function flushJournal(
   job: Job,
   field: "flushedAt" | "topicsFlushedAt" = "flushedAt",
@@ -97,7 +100,9 @@ export async function flushJournal(
     "running, or other brokers send to it. Otherwise check the event source mappings of function " +
     own.standbyRole;
   job.resetWait();
-  job.update({ state: { ...(left > 0 && { warning }), ...job.state, [field]: context.clock() } });
+  job.updateRecord({
+    state: { ...(left > 0 && { warning }), ...job.state, [field]: context.clock() },
+  });
   return true;
 }
 
@@ -132,6 +137,6 @@ export async function waitForQueues(
   const isHeld = queues.some((queue, index) => mustEmpty.includes(queue) && counts[index] !== 0);
   const isOver = isSettled && !isHeld && (count === 0 || hasStalled);
   const isConfirmed = context.depthLagMs === 0 || (job.state.wait && job.state.wasWaitOver);
-  job.remember({ wait, wasWaitOver: isOver });
+  job.updateState({ wait, wasWaitOver: isOver });
   return isOver && isConfirmed ? count : undefined;
 }

@@ -4,12 +4,12 @@ import { type DestinationKey, toDestination } from "../../../destination/destina
 import { isFifoName } from "../../../destination/fifo.ts";
 import { groupBy } from "../../../group-by.ts";
 import type { BrokerId } from "../../../ids.ts";
-import { takesOverHome } from "../../../link/home.ts";
+import { movesHome } from "../../../link/home.ts";
 import {
   findPromotionBetween,
   getNextEpoch,
   isForced,
-  isReplaying,
+  isRecovering,
   type Promotion,
 } from "../../../link/promotion.ts";
 import { describeCount, findCountKey, limitCounts } from "../../../standby/job-counts.ts";
@@ -27,7 +27,7 @@ import { withLease } from "../../state/lease.ts";
 import type { StandbyContext } from "../ports.ts";
 import { type Backlog, countBacklog, listBacklogs } from "./backlog.ts";
 import { flushJournal, foldForJob, type Job, waitForQueues } from "./job.ts";
-import { replayBacklog } from "./replay-backlog.ts";
+import { recoverBacklog } from "./recover-backlog.ts";
 import {
   countSubscriptions,
   createSubscriptions,
@@ -42,8 +42,8 @@ interface QueueFailure {
   readonly error: unknown;
 }
 
-/** New FIFO messages wait this long after the last sign of a running replay. */
-const replayingMs = 5 * 60_000;
+/** New FIFO messages wait this long after the last sign of a running recovery. */
+const recoveryWaitMs = 5 * 60_000;
 const controlPatienceMs = 30_000;
 /** A copy that arrives after the promotion waits this long for its receipt. */
 const lateAgeMs = 30_000;
@@ -58,14 +58,14 @@ export async function advancePromotion(job: PromoteJob): Promise<void> {
   const { self } = context.identity;
   const decision = { from: request.from, to: self, epoch };
   const stored = findPromotionBetween(context.broker, request.from, self);
-  // A home moves back only with the primary, so it is then too late to cancel the replay.
-  const hasTakenHome = stored?.epoch === epoch && takesOverHome(context.broker, stored);
+  // A home moves back only with the primary, so it is then too late to cancel the recovery.
+  const hasTakenHome = stored?.epoch === epoch && movesHome(context.broker, stored);
   if (job.state.isCancelled && !hasTakenHome) return withdraw(job, decision, stored);
   const current = stored && stored.epoch >= epoch ? stored : undefined;
-  if (current && !isTakeover(current, request.from))
+  if (current && !isForcedFrom(current, request.from))
     return job.finish("a later promotion replaced this one, so its replay stopped");
   if (job.state.hasRouted) return finishWithSubscriptions(job);
-  const replayingUntil = context.clock() + replayingMs;
+  const replayingUntil = context.clock() + recoveryWaitMs;
   if (replayingUntil - (current?.replayingUntil ?? 0) > 60_000)
     await announce(context, { ...decision, replayingUntil });
   // Until control has updated the views, dispatch could send the messages back to the primary.
@@ -86,7 +86,7 @@ export async function advancePromotion(job: PromoteJob): Promise<void> {
   if (!job.state.hasSent || !(await waitForDispatch(job, current))) return;
   await announce(context, decision);
   job.resetWait();
-  job.remember({ hasRouted: true });
+  job.updateState({ hasRouted: true });
   await finishWithSubscriptions(job);
 }
 
@@ -112,7 +112,8 @@ async function withdraw(
 ): Promise<void> {
   const { context } = job;
   const { epoch } = decision;
-  if (stored && stored.epoch > epoch) return job.update({ phase: "refused", why: cancelledReason });
+  if (stored && stored.epoch > epoch)
+    return job.updateRecord({ phase: "refused", why: cancelledReason });
   await announce(context, { ...decision, epoch: epoch + 1, isEnded: true });
   waitForControl(context, epoch);
 }
@@ -124,13 +125,13 @@ async function mayReleaseFifo(
   failures: readonly QueueFailure[],
 ): Promise<boolean> {
   if (failures.some(({ destination }) => isFifoName(destination))) return false;
-  if (!isReplaying(promotion, job.context.clock())) return false;
+  if (!isRecovering(promotion, job.context.clock())) return false;
   if (!(await waitForDispatch(job, promotion, { isFifoOnly: true }))) return false;
   job.resetWait();
   return true;
 }
 
-function isTakeover(promotion: Promotion, primary: BrokerId): boolean {
+function isForcedFrom(promotion: Promotion, primary: BrokerId): boolean {
   return isForced(promotion) && promotion.from === primary;
 }
 
@@ -144,10 +145,10 @@ async function decide(job: PromoteJob): Promise<void> {
     findStartTime(request, toDestination(destination)) > 0;
   if (request.sinceFor !== undefined && !counts.some(isLimited)) {
     const why = `--since-for ${request.sinceFor} matches no destination that has copies`;
-    return job.update({ phase: "refused", why });
+    return job.updateRecord({ phase: "refused", why });
   }
   const destinations = counts.filter(({ total, skipped }) => total + skipped > 0);
-  job.update({ destinations: limitCounts(destinations) });
+  job.updateRecord({ destinations: limitCounts(destinations) });
   if (request.isDryRun) return job.finish();
   const { subscriptions = [], ...record } = job.record;
   const unsure = [...destinations, ...subscriptions].filter(({ needsSince }) => needsSince);
@@ -155,13 +156,13 @@ async function decide(job: PromoteJob): Promise<void> {
     const why =
       `the consumers of ${unsure.map(describeCount).join(", ")} send no ` +
       "receipts, so consumed messages look unconsumed. Choose the copies with --since or --all";
-    return job.update({ phase: "refused", why });
+    return job.updateRecord({ phase: "refused", why });
   }
   // The subscriptions are counted again as their messages are sent.
   job.record = record;
   const previous = findPromotionBetween(context.broker, request.from, context.identity.self);
-  job.remember({ epoch: getNextEpoch(previous, context.clock()) });
-  job.update({ phase: "sending" });
+  job.updateState({ epoch: getNextEpoch(previous, context.clock()) });
+  job.updateRecord({ phase: "sending" });
   await job.save();
 }
 
@@ -194,7 +195,7 @@ async function sendBacklogs(job: PromoteJob): Promise<readonly QueueFailure[]> {
         sent: Math.max(0, count.total - open),
       };
     });
-    job.update({ destinations });
+    job.updateRecord({ destinations });
     return backlogs;
   };
   const result = await withLease(context, `replay|${request.from}`, async (keep) => {
@@ -204,13 +205,13 @@ async function sendBacklogs(job: PromoteJob): Promise<readonly QueueFailure[]> {
     for (const backlog of backlogs.filter(({ pages }) => pages.length > 0)) {
       const { destination } = backlog.index;
       // A queue that keeps failing must not hold up the others.
-      const isWhole = await replayBacklog(context, backlog, "promoted", async (report) => {
+      const isWhole = await recoverBacklog(context, backlog, "promoted", async (report) => {
         job.addProgress(destination, report);
         await Promise.all([keep(), job.saveIfDue()]);
       }).catch((error: unknown) => failures.push({ destination, error }));
       if (isWhole === false) return [];
     }
-    if (failures.length === 0) job.remember({ hasSent: true });
+    if (failures.length === 0) job.updateState({ hasSent: true });
     return failures;
   });
   if (result !== "busy") return result;
@@ -234,13 +235,13 @@ async function waitForDispatch(
         .map((isFifo) => own.inboundQueue(link.from, link.name, isFifo)),
     );
   const isRunning = promotion.acknowledgedAt !== undefined;
-  // New messages of a queue with a home must not pass a replayed one, however long that takes.
-  const mustEmpty = takesOverHome(broker, promotion) ? queues.filter(isFifoName) : [];
-  const left = await waitForQueues(job, queues, isRunning ? undefined : replayingMs, mustEmpty);
+  // New messages of a queue with a home must not pass a recovered one, however long that takes.
+  const mustEmpty = movesHome(broker, promotion) ? queues.filter(isFifoName) : [];
+  const left = await waitForQueues(job, queues, isRunning ? undefined : recoveryWaitMs, mustEmpty);
   // The warning of a job with failed messages says why they failed.
   if (left && !isRunning && !job.record.destinations.some(({ failed }) => failed)) {
     const warning = `${left} records still wait for dispatch in ${queues.join(" or ")}`;
-    job.remember({ warning });
+    job.updateState({ warning });
   }
   return left !== undefined;
 }
@@ -252,14 +253,14 @@ export function findCurrentJob(
   jobs: readonly JobRecord[],
 ): JobRecord | undefined {
   const promotion = findPromotionBetween(broker, primary, identity.self);
-  if (!promotion || !isTakeover(promotion, primary)) return undefined;
+  if (!promotion || !isForcedFrom(promotion, primary)) return undefined;
   return jobs.find(
     ({ request, state }) => request.from === primary && state?.epoch === promotion.epoch,
   );
 }
 
-/** Replays the copies that arrive after a promotion, until the primary moves its messages itself. */
-export async function replayLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
+/** Recovers the copies that arrive after a promotion, until the primary moves its messages itself. */
+export async function recoverLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
   const { request } = job;
   const promotion = findPromotionBetween(context.broker, request.from, context.identity.self);
   if (request.job !== "promote" || !hasRecoveredQueues(job)) return;
@@ -269,7 +270,7 @@ export async function replayLateCopies(context: StandbyContext, job: JobRecord):
   await withLease(context, `replay|${request.from}`, async (keep) => {
     const errors: unknown[] = [];
     for (const backlog of await listBacklogs(context, request.from, limits))
-      await replayBacklog(context, backlog, "late", async ({ failures: [error] }) => {
+      await recoverBacklog(context, backlog, "late", async ({ failures: [error] }) => {
         await keep();
         if (error === undefined) return;
         const resource = backlog.index.destination;

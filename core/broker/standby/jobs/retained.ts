@@ -32,15 +32,15 @@ export async function scanCopies<S extends Stay>(job: Job, scan: Scan<S>): Promi
       if (!job.context.hasTimeLeft()) return false;
       await scan.visit(batch);
       offset += batch.length;
-      job.remember({ cursor: { page, offset } });
+      job.updateState({ cursor: { page, offset } });
       await job.saveIfDue();
     }
-    job.remember({ cursor: { page: page + 1, offset: 0 } });
+    job.updateState({ cursor: { page: page + 1, offset: 0 } });
     await job.saveIfDue();
     if (stays.length === 0 && !job.context.hasTimeLeft()) return false;
   }
   const { cursor: _end, ...state } = job.state;
-  job.update({ state });
+  job.updateRecord({ state });
   return true;
 }
 

@@ -121,7 +121,7 @@ async function flushOnceCollecting(job: PromoteJob): Promise<boolean> {
   await noteCollecting(job);
   const { collectingAt: since, wait } = job.state;
   if (since === undefined) return false;
-  if (!wait) job.remember({ wait: { since, lowest: Number.MAX_SAFE_INTEGER, lowestAt: since } });
+  if (!wait) job.updateState({ wait: { since, lowest: Number.MAX_SAFE_INTEGER, lowestAt: since } });
   return flushJournal(job, "topicsFlushedAt");
 }
 
@@ -139,9 +139,9 @@ export async function noteCollecting(job: PromoteJob): Promise<void> {
     const patienceMs = broker.config.subscriptionGrace * 1_000 + collectingPatienceMs;
     if (!hasRouted || clock() - epoch < patienceMs) return;
     const waiting = `a subscription to ${blocker.destination} still waits for ${blocker.for}`;
-    job.remember({ warning: `${waiting}. Promote again after that` });
+    job.updateState({ warning: `${waiting}. Promote again after that` });
   }
-  job.remember({ collectingAt: clock() });
+  job.updateState({ collectingAt: clock() });
 }
 
 async function listRecoveries({ context, request }: PromoteJob): Promise<Recovery[]> {
@@ -197,7 +197,7 @@ async function scanTopics(
 /** A topic can lose its subscriptions between two steps. Its cursor must not apply to the next. */
 function resetScan(job: PromoteJob, topic?: DestinationKey): void {
   const { topic: _topic, cursor: _cursor, ...state } = job.state;
-  job.update({ state: { ...state, ...(topic && { topic }) } });
+  job.updateRecord({ state: { ...state, ...(topic && { topic }) } });
 }
 
 /** It reads every page, because a message's timestamp can be much older than its arrival. */
@@ -347,18 +347,20 @@ async function sendRecovered(
     key: getRecordedKey(own, messages.get(stay) as Message, context.identity.hash),
   }));
   if ((await context.claims.settle(keys, context.clock())).includes("unsettled"))
-    job.remember({ warning: "the audit table failed, so another promotion may repeat messages" });
+    job.updateState({
+      warning: "the audit table failed, so another promotion may repeat messages",
+    });
   if (error) {
     addCount(job, recovery, { total: sent.length, sent: sent.length });
     throw error;
   }
   if (failures.length === 0) return { sent: sent.length };
-  job.remember({ warning: `some messages of ${queue} cannot be sent (${failures[0]})` });
+  job.updateState({ warning: `some messages of ${queue} cannot be sent (${failures[0]})` });
   return { sent: sent.length, failed: failures.length };
 }
 
 function addCount(job: Job, { durable, destination }: Recovery, count: Partial<JobCount>): void {
   const zero = { total: 0, sent: 0, skipped: 0, hasReceipts: true };
   const added = { destination, subscription: formatSubscriptionName(durable), ...zero, ...count };
-  job.update({ subscriptions: addSubscriptionCount(job.record.subscriptions ?? [], added) });
+  job.updateRecord({ subscriptions: addSubscriptionCount(job.record.subscriptions ?? [], added) });
 }

@@ -12,7 +12,7 @@ import { readIndexes } from "./read.ts";
 const maxListedQueues = 400;
 const hourMs = 3_600_000;
 
-/** Adds the result of a fold to the primary's `journal` row. */
+/** Updates the primary's `journal` row with the counts and lag of newly stored entries. */
 export async function addToSummary(
   { stateStore, clock }: StandbyPorts,
   primary: BrokerId,
@@ -38,7 +38,7 @@ export async function addToSummary(
   }
 }
 
-/** Marks the row as current. Once an hour it also applies the expiry of copies and receipts. */
+/** Marks the row as current. Once an hour it also recounts, to leave out expired copies. */
 export async function refreshSummary(
   { stateStore, objects, clock }: StandbyPorts,
   primary: BrokerId,

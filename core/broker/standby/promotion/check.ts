@@ -3,12 +3,12 @@ import { viewPropagationMs } from "../../../config/timing.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { findDemotion } from "../../../link/demotion.ts";
-import { takesOverHome } from "../../../link/home.ts";
+import { movesHome } from "../../../link/home.ts";
 import {
   findPromotionBetween,
   getStageDeadline,
   isForced,
-  isReplaying,
+  isRecovering,
   type Promotion,
 } from "../../../link/promotion.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -58,15 +58,15 @@ export async function checkPromotion(
     await recoverQueues(ports, parked, now < secondScanAt ? since : secondScanAt, now);
     return;
   }
-  // A queue with a home waits for the replay and the parked messages without a time limit.
-  const mustFinish = stage === "releasing" && takesOverHome(broker, promotion);
-  const isReplayRunning = mustFinish
+  // A queue with a home waits for the recovery and the parked messages without a time limit.
+  const mustFinish = stage === "releasing" && movesHome(broker, promotion);
+  const isRecoveryRunning = mustFinish
     ? promotion.replayingUntil !== undefined
-    : isReplaying(promotion, now);
+    : isRecovering(promotion, now);
   const isFinished =
     stage === "clearing"
       ? await clearBacklogs(ports, broker, promotion, since, now)
-      : await releaseParked(ports, parked, isReplayRunning, since, now);
+      : await releaseParked(ports, parked, isRecoveryRunning, since, now);
   if (!isFinished && (mustFinish || now < getStageDeadline(promotion))) return;
   const nextStage = stage === "clearing" ? "releasing" : "done";
   const advanced = await setStage(ports.stateStore, promotion, nextStage, now);
@@ -105,17 +105,17 @@ async function clearBacklogs(
   return recoverQueues(ports, backlogs, since, now);
 }
 
-/** Standard messages have no order, so they do not wait for the replay. */
+/** Standard messages have no order, so they do not wait for the recovery. */
 async function releaseParked(
   ports: ControlPorts,
   parked: readonly DrainableQueue[],
-  isReplayRunning: boolean,
+  isRecoveryRunning: boolean,
   since: number,
   now: number,
 ): Promise<boolean> {
   const standard = parked.filter((queue) => !isFifoBacklog(queue));
   await recoverQueues(ports, standard, since, now);
-  if (isReplayRunning) return false;
+  if (isRecoveryRunning) return false;
   return recoverQueues(ports, parked.filter(isFifoBacklog), since, now);
 }
 

@@ -55,7 +55,7 @@ export async function applyPromotion(
     const needsAnswer = event.sender !== undefined && isNewerThan(promotion, event.promotion);
     if (needsAnswer && now - sentAt < maxAnsweredAgeMs)
       await events.send([createAnnouncement(self, promotion)]);
-    // The standby function may have finished its replay.
+    // The standby function may have finished its recovery.
     if (event.sender === undefined) await events.send([createPromotionCheck(self, promotion)]);
     return { destinations: [] };
   }

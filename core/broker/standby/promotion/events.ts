@@ -35,9 +35,9 @@ export function repeatForAMinute(event: OutgoingEvent): OutgoingEvent[] {
 
 export function createAnnouncement(self: BrokerId, stored: Promotion): OutgoingEvent {
   const { progress, replayingUntil, ...decision } = stored;
-  const hasReplayed =
+  const hasRecovered =
     stored.to === self && isForced(stored) && progress?.stage === "done" && !replayingUntil;
-  const promotion = hasReplayed ? { ...decision, isReplayed: true } : decision;
+  const promotion = hasRecovered ? { ...decision, isReplayed: true } : decision;
   return { to: getPeer(stored, self), event: { event: "promotion", promotion, sender: self } };
 }
 

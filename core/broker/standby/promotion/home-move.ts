@@ -10,7 +10,7 @@ import {
   isMoveRunning,
   listMovedQueues,
   maxHomeMoveMs,
-  takesOverHome,
+  movesHome,
 } from "../../../link/home.ts";
 import { compareDecisions, mergePromotion } from "../../../link/merge-promotion.ts";
 import {
@@ -46,7 +46,7 @@ type MoveReport = Extract<ControlEvent, { event: "home-move" }>;
 
 /**
  * Starts a move if an operator's planned decision needs one. Returns false if the decision can take
- * effect at once. A decision that arrives during a move or a replay is dropped.
+ * effect at once. A decision that arrives during a move or a recovery is dropped.
  *
  * Crash window: the tick sends the checks of a stored move.
  */
@@ -75,10 +75,10 @@ export async function deferUntilHomesMove(
   return isDeferred;
 }
 
-/** A planned decision would end the wait of the new messages that must follow the replay. */
+/** A planned decision would end the wait of the new messages that must follow the recovery. */
 export function isRecoveringHome(broker: BrokerRecord, promotion: Promotion): boolean {
-  const isOwnTakeover = isForced(promotion) && promotion.to === broker.config.broker;
-  return isOwnTakeover && promotion.progress?.stage !== "done" && takesOverHome(broker, promotion);
+  const isPromotedByForce = isForced(promotion) && promotion.to === broker.config.broker;
+  return isPromotedByForce && promotion.progress?.stage !== "done" && movesHome(broker, promotion);
 }
 
 /** Applies the peer's report of a move. Reports may be lost, repeated or reordered. */

@@ -18,7 +18,7 @@ import { type SendReport, sendCopies } from "./send.ts";
  *
  * Crash window: stays are closed after the queue has accepted them. Otherwise they are sent again.
  */
-export async function replayBacklog(
+export async function recoverBacklog(
   context: StandbyContext,
   backlog: Backlog,
   recovery: Recovery,
@@ -30,7 +30,7 @@ export async function replayBacklog(
     kind: "inbound",
     queue: findInboundQueue(context, backlog.primary, destination),
   } as const;
-  const replay = async (stays: readonly Stay[]): Promise<boolean> => {
+  const recover = async (stays: readonly Stay[]): Promise<boolean> => {
     for (const batch of toStayBatches(stays)) {
       if (!context.hasTimeLeft()) return false;
       const messages = await readMessages(context.objects, backlog.primary, batch);
@@ -47,9 +47,9 @@ export async function replayBacklog(
   };
   if (isFifo(destination)) {
     const { stays, isWhole } = await readOrderedStays(context, backlog);
-    return (await replay(stays)) && isWhole;
+    return (await recover(stays)) && isWhole;
   }
-  for await (const stays of readStays(context, backlog)) if (!(await replay(stays))) return false;
+  for await (const stays of readStays(context, backlog)) if (!(await recover(stays))) return false;
   return true;
 }
 

@@ -6,17 +6,17 @@ import { acceptsDemandFor } from "../link/advisory-filter.ts";
 import type { Hash, Message } from "../message/message.ts";
 import { countHopsBetween, getHopLimit } from "./hops.ts";
 
-// A message can meet the same rule on several brokers. Its copy marks say which broker has copied
-// it to which destination, so that a queue that spans those brokers gets only one copy.
+// A message can meet the same rule on several brokers. Its `copyMarks` say which broker has derived
+// a message for which destination, so that a queue that spans those brokers gets only one.
 
 /**
- * The marks must fit in the 8 KiB that producers reserve for the broker's header. Further copies
+ * The marks must fit in the 8 KiB that producers reserve for the broker's header. Further messages
  * are still made, but have no mark, so a later broker may repeat them.
  */
 const maxMarks = 250;
 
-/** Returns the message's marks, plus one for each copy that `broker` makes now. */
-export function addCopyMarks(
+/** Returns the message's marks, plus one for each message that `broker` derives now. */
+export function addDerivationMarks(
   { copyMarks = [] }: Message,
   broker: BrokerId,
   targets: readonly Destination[],
@@ -29,22 +29,22 @@ export function addCopyMarks(
 }
 
 /**
- * Whether this broker has already copied the message to `target`, or an earlier broker has copied
- * it to a queue that also serves this broker's consumers. The audit deduplicates topic copies.
+ * Whether this broker has already derived a message for `target`, or an earlier broker has done so
+ * for a queue that also serves this broker's consumers. The audit deduplicates topic messages.
  */
-export function isAlreadyCopied(
+export function isAlreadyDerived(
   { copyMarks, brokerPath }: Message,
   target: Destination,
   config: BrokerConfig,
   hash: Hash,
 ): boolean {
   if (!copyMarks) return false;
-  const isCopiedBy = (broker: BrokerId): boolean =>
+  const isDerivedBy = (broker: BrokerId): boolean =>
     copyMarks.includes(toMark(broker, target, hash));
-  if (isCopiedBy(config.broker)) return true;
+  if (isDerivedBy(config.broker)) return true;
   if (target.kind !== "queue") return false;
   return brokerPath.some(
-    (broker, hopsUsed) => isCopiedBy(broker) && canArriveFrom(config, broker, target, hopsUsed),
+    (broker, hopsUsed) => isDerivedBy(broker) && canArriveFrom(config, broker, target, hopsUsed),
   );
 }
 

@@ -30,7 +30,7 @@ import { sendCopies, sendToSubscription } from "./send.ts";
 type ReplayRequest = Exclude<JobRequest, { job: "promote" }>;
 type ReplayJob = Job<ReplayRequest>;
 
-export function findReplayRefusal(
+export function findReplayJobRefusal(
   context: StandbyContext,
   { from, destination, to = destination, selector, since, until }: ReplayRequest,
 ): string | undefined {
@@ -47,7 +47,7 @@ export function findReplayRefusal(
 }
 
 /** Counts the retained copies in one pass, and sends them to this broker's ingress in a second. */
-export async function advanceReplay(job: ReplayJob): Promise<void> {
+export async function advanceReplayJob(job: ReplayJob): Promise<void> {
   if (!(await flushJournal(job))) return;
   const { context, request } = job;
   const { from, destination } = request;
@@ -58,7 +58,7 @@ export async function advanceReplay(job: ReplayJob): Promise<void> {
   if (request.subscription && !target) {
     const why = `it has no ${describeSubscription(request.subscription)}`;
     return job.record.phase === "flushing"
-      ? job.update({ phase: "refused", why })
+      ? job.updateRecord({ phase: "refused", why })
       : job.finish(why);
   }
   const selectors = [request.selector, target?.selector].filter((each) => each !== undefined);
@@ -74,7 +74,7 @@ export async function advanceReplay(job: ReplayJob): Promise<void> {
     const zero = { destination, total: 0, sent: 0, skipped: 0 };
     let [count = { ...zero, hasReceipts: !!index && hasReceipts(index, context.clock()) }] =
       job.record.destinations;
-    job.update({ destinations: [count] });
+    job.updateRecord({ destinations: [count] });
     const isCounted = await visitCopies(job, selection, async (stays) => {
       const matches =
         selectors.length === 0
@@ -83,11 +83,11 @@ export async function advanceReplay(job: ReplayJob): Promise<void> {
       if (matches.length === 0) return;
       const oldestAt = Math.min(...matches.map(({ at }) => at), count.oldestAt ?? Infinity);
       count = { ...count, total: count.total + matches.length, oldestAt };
-      job.update({ destinations: [count] });
+      job.updateRecord({ destinations: [count] });
     });
     if (!isCounted) return;
     if (request.isDryRun) return job.finish();
-    job.update({ phase: "sending" });
+    job.updateRecord({ phase: "sending" });
   }
   const send = async (stays: readonly Stay[]): Promise<void> =>
     sendAgain(job, target, await readMatches(job, selectors, stays));
