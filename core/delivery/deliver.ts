@@ -1,3 +1,4 @@
+import { invariant } from "../invariant.ts";
 import {
   type Audit,
   type Claim,
@@ -173,6 +174,10 @@ async function sendAndSettle<P, D extends Delivery<P>>(
   if (rejected.length > 0) await strategy.audit.release(rejected.map(toClaimRef));
   const fallbackResults = await deliverFallbacks(strategy, firstSends, now);
 
+  invariant?.(
+    rejected.every(({ sendResult }) => sendResult.status === "rejected"),
+    "a send in doubt keeps its claim",
+  );
   const parked = await parkInDoubt(strategy, firstSends);
   const lastSends = firstSends.map((sent, index) => parked[index] ?? sent);
   await recordProgress(strategy.audit, lastSends);
@@ -236,6 +241,7 @@ async function settleAll<P, D extends Delivery<P>>(
   now: number,
 ): Promise<readonly DeliveryResult<P, D>[]> {
   const unsettled = await beforeSettle?.(accepted.map(({ delivery }) => delivery));
+  invariant?.(accepted.every(isAccepted), "only accepted sends settle");
   const toRetry = new Set<object>(unsettled ? unsettled.deliveries : []);
   // One write settles a whole batch, so leaving out only some of its claims would cost more.
   const skipsSettle = accepted.every((sent) => !sent.takenOver && needsNoSettle?.(sent.delivery));

@@ -1,4 +1,5 @@
 import { groupBy } from "../group-by.ts";
+import { invariant } from "../invariant.ts";
 
 /** An item with a FIFO message group. An item without one is independent of all others. */
 interface Grouped {
@@ -46,6 +47,12 @@ export async function processInWaves<T extends Grouped, R>(
     if (!processRun || !mayTryRun || otherGroups.length > 0 || group.length < 2) return false;
     const run = group.slice(0, maxRunLength);
     const runResults = await processRun(run);
+    invariant?.(
+      runResults
+        .slice(0, -1)
+        .every((result, at) => !blocksGroup(result) || blocksGroup(runResults[at + 1] as R)),
+      "nothing passes a blocked item",
+    );
     for (const [index, result] of runResults.entries()) results.set(run[index] as T, result);
     // A run that ends early has wasted work on its other items. Do not repeat that for each item.
     mayTryRun = runResults.length === run.length;
@@ -65,6 +72,7 @@ export async function processInWaves<T extends Grouped, R>(
     if (!(await tryRun(groups))) {
       const wave = groups.flatMap(([first]) => first ?? []);
       const waveResults = await processWave(wave);
+      invariant?.(waveResults.length === wave.length, "each item has a result");
       for (const [index, item] of wave.entries()) results.set(item, waveResults[index] as R);
     }
     groups = groups.map(listRemaining).filter((group) => group.length > 0);

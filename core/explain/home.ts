@@ -165,7 +165,7 @@ function explainMove(
   ];
 }
 
-/** The standby holds new messages during its recovery. The old home holds them until it hears the end. */
+/** The standby holds new messages during its recovery, and the old home until it hears the end. */
 function explainRecovery(
   queue: HomedQueue,
   broker: BrokerId,

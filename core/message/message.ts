@@ -63,7 +63,7 @@ export interface Message {
   readonly properties: Readonly<Record<string, PropertyValue>>;
   /** The producer's SQS or SNS attributes. They remain attributes as long as they fit. */
   readonly native: NativeAttributes;
-  /** The renewal count: how often the message was resent to its queue to stay within SQS's limits. */
+  /** The renewal count: how often the message was resent to stay within SQS's limits. */
   readonly copies: number;
   /**
    * The dead-letter id. It distinguishes a message's dead letters and redrives, which share `id`.

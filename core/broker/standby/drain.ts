@@ -152,7 +152,7 @@ async function release(
   });
 }
 
-/** Sends a demoted broker's messages with their path unchanged, as the standby has recovered them. */
+/** Sends a demoted broker's messages with their path unchanged, to match the recovered ones. */
 async function forwardToStandby(
   ports: IntakePorts,
   broker: BrokerRecord,

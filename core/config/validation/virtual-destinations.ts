@@ -117,7 +117,7 @@ function describeCycle(start: Composite, steps: readonly Step[]): ConfigFault {
   return invalidValue(start.path, start.rule.forwardTo, problem);
 }
 
-/** A composite's derived message reaches another composite directly, or through a mirror or virtual topic. */
+/** A composite reaches another one directly, or through a mirror or virtual topic. */
 function createSuccessorLookup(
   composites: readonly Composite[],
   otherRules: VirtualConfig,

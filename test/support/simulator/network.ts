@@ -3,8 +3,7 @@ import { expect } from "vitest";
 import type { NonEmptyQueue } from "../../../core/broker/lifecycle/remaining-messages.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { withTopicFeeds } from "../../../core/config/deployment/topic-feeds.ts";
-import type { Network } from "../../../core/config/network.ts";
-import { getBrokerConfig } from "../../../core/config/network.ts";
+import { getBrokerConfig, type Network } from "../../../core/config/network.ts";
 import { parseNetwork } from "../../../core/config/parse-network.ts";
 import { describeConfigFault } from "../../../core/config/validation/fault.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
@@ -29,6 +28,7 @@ import {
   noDisturbance,
   type SendTimeout,
 } from "./disturbance.ts";
+import { requireInvariants, watchInvariants } from "./invariants.ts";
 import { createJobCommands } from "./jobs.ts";
 import {
   journalWithConditions,
@@ -88,6 +88,7 @@ export async function simulate(
     ...depthLag
   }: SimulationOptions = {},
 ) {
+  watchInvariants();
   let now = startTime;
   let nextTick = startTime + tickIntervalMs;
   const network = parseOrThrow(input);
@@ -170,6 +171,7 @@ export async function simulate(
     const worked: boolean[] = [cloud.topics.retry()];
     for (const member of listRunning()) worked.push(await member.step());
     for (const client of clients) worked.push(await client.step());
+    requireInvariants();
     return worked.includes(true);
   };
 

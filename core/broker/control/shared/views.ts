@@ -1,5 +1,6 @@
 import type { Destination, DestinationKey } from "../../../destination/destination.ts";
 import type { LinkId } from "../../../ids.ts";
+import { invariant } from "../../../invariant.ts";
 import type { StateStore, Stored } from "../../../ports/state.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 import { viewRows } from "../../state/rows.ts";
@@ -20,6 +21,7 @@ export async function writeView(
   if (!stored && !desired) return undefined;
   if (stored && desired && toCanonicalJson(stored.value) === toCanonicalJson(desired))
     return stored;
+  invariant?.(!desired?.handover?.stages.some((stage) => stage.length === 0), "no stage is empty");
   const value = desired && { ...desired, changedAt: now };
   const revision = await viewRows(stateStore).write(key, value, stored);
   return value && { id: key, value, revision };

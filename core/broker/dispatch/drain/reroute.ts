@@ -217,7 +217,7 @@ export function createClaimKeyResolver(queue: RoutedQueue) {
   };
 }
 
-/** The stored field `copies` counts renewals within one queue, so it restarts when the message leaves. */
+/** `copies` counts renewals within one queue, so it restarts when the message leaves. */
 function resetRenewalCount(planned: PlannedMessage): PlannedMessage {
   return { ...planned, message: { ...planned.message, copies: 0 } };
 }

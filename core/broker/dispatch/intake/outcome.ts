@@ -2,6 +2,7 @@ import { getBackOffSeconds, getDispatchBackOffSeconds } from "../../../delivery/
 import { isComplete } from "../../../delivery/deliver.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
+import { invariant } from "../../../invariant.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import type { SendResult } from "../../../ports/send.ts";
@@ -70,6 +71,7 @@ export function toPackOutcome(
 ): RecordOutcome {
   const retried = unpacked.find(({ action }) => action === "retry");
   const steps = unpacked.flatMap((outcome) => outcome.steps);
+  invariant?.(unpacked.length > 0, "no record is deleted unread");
   return { ref, ...toDisposition(retried), steps, unpacked };
 }
 

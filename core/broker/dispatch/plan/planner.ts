@@ -10,6 +10,7 @@ import {
   toDestinationKey,
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
+import { invariant } from "../../../invariant.ts";
 import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { Hash, Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -32,8 +33,7 @@ import {
   routeTopic,
 } from "../../../routing/route.ts";
 import { filterViewForMessage } from "../../../routing/selector-match.ts";
-import type { Candidate, DestinationView } from "../../../routing/view.ts";
-import { hasSharedConsumers } from "../../../routing/view.ts";
+import { type Candidate, type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
 import type { BacklogPorts } from "../../backlog/queues.ts";
 import {
   attachGroupRoute,
@@ -99,6 +99,10 @@ export async function planRoutes(
   const context = await loadContext(ports, messages, broker, now);
   const groupOwners = await loadGroupOwners(ports, context, messages);
   const planned = await planWithinLimits({ ...context, groupOwners }, messages);
+  invariant?.(
+    messages.every(({ ref }, at) => ref === planned[at]?.ref),
+    "each message has a plan, in order",
+  );
   const fifoPlanner = createFifoPlanner(context);
   return planned
     .map((entry) => attachGroupRoute(context, fifoPlanner, entry))

@@ -1,12 +1,12 @@
 import { type DestinationKey, toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
+import { invariant } from "../../../invariant.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import type { Stored } from "../../../ports/state.ts";
 import type { FormerRoute, Handover } from "../../../routing/handover.ts";
-import type { DestinationView } from "../../../routing/view.ts";
-import { hasSharedConsumers } from "../../../routing/view.ts";
+import { type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
 import { getBacklogCounterName, hasBacklog } from "../../backlog/queues.ts";
 import {
   readDrainInputs,
@@ -334,6 +334,7 @@ async function storeHandover(
   handover: Handover | undefined,
   now: number,
 ): Promise<void> {
+  invariant?.(!handover?.stages.some((stage) => stage.length === 0), "no stage is empty");
   const { handover: _, ...view } = stored.value;
   await viewRows(ports.stateStore).write(
     stored.id,

@@ -15,7 +15,7 @@ import type { DestinationView } from "../../../routing/view.ts";
  * being a candidate, so a handover at `eu` would wait for the messages that it had sent there. The
  * functions in this file run at `eu`, and decide when to wait for that link:
  *
- * - After a forced promotion, never. `us` may be down, and the recovery brings its messages instead.
+ * - After a forced promotion, never. `us` may be down, and the recovery brings its messages.
  * - After a planned promotion, until `us` has sent those messages back. `findAwaitedHandover` has
  *   the one exception.
  *

@@ -259,7 +259,7 @@ export function findCurrentJob(
   );
 }
 
-/** Recovers the copies that arrive after a promotion, until the primary moves its messages itself. */
+/** Recovers copies that arrive after a promotion, until the primary moves its messages itself. */
 export async function recoverLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
   const { request } = job;
   const promotion = findPromotionBetween(context.broker, request.from, context.identity.self);

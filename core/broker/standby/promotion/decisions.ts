@@ -1,6 +1,7 @@
 import { findStandby, listStandbysOf } from "../../../config/standby.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { BrokerId } from "../../../ids.ts";
+import { invariant } from "../../../invariant.ts";
 import { compareDecisions, isNewerThan, mergePromotion } from "../../../link/merge-promotion.ts";
 import {
   findPromotionBetween,
@@ -143,6 +144,7 @@ async function updatePromotion(
     if (!broker) return undefined;
     const stored = findPromotionBetween(broker, between.from, between.to);
     updated = change(stored);
+    invariant?.(!stored || updated.epoch >= stored.epoch, "an epoch never falls");
     const others = (broker.promotions ?? []).filter((other) => other !== stored);
     return updated === stored ? undefined : { ...broker, promotions: [...others, updated] };
   });
