@@ -1,5 +1,4 @@
 // biome-ignore lint/style/noRestrictedImports: client/internal.ts would load the AWS SDK.
-
 import { printProblem } from "../client/shared/errors.ts";
 import { escapeInvisible } from "../core/config/display.ts";
 import { describeFailure } from "../core/error-text.ts";

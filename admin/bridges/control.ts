@@ -6,8 +6,13 @@ import {
 import { createLambdaClients } from "../../aws/shared/clients.ts";
 import { PoolGroup, poolsOption } from "../../aws/shared/pool-group.ts";
 import type { AwsSetup } from "../../aws/shared/setup.ts";
-import type { AwsOptions } from "../../client/internal.ts";
-import { requireOptions, resolveAwsSetup, SpanMqError } from "../../client/internal.ts";
+import {
+  type AwsOptions,
+  invalidArgument,
+  requireOptions,
+  resolveAwsSetup,
+  SpanMqError,
+} from "../../client/internal.ts";
 import type { BridgeStatus, ManagementRequest } from "../../core/jms-bridge/management/commands.ts";
 
 /**
@@ -49,9 +54,7 @@ export async function connectBridgeFunction(
   requireOptions("connectBridgeFunction", options);
   const { functionName } = options;
   if (typeof functionName !== "string" || functionName === "") {
-    throw new SpanMqError("functionName is missing: pass that of the JmsBridge construct", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("functionName is missing: pass that of the JmsBridge construct");
   }
   const region = functionName.startsWith("arn:") ? functionName.split(":")[3] : undefined;
   const pools = new PoolGroup();

@@ -1,4 +1,4 @@
-import { SpanMqError } from "../../client/internal.ts";
+import { invalidArgument } from "../../client/internal.ts";
 import type { AdminNetwork } from "../shared/network.ts";
 import { createJournal, describeReceiptFailure, sendReceipts } from "../standby/receipts.ts";
 import type { DeleteDeadLettersRequest, DeleteDeadLettersResult } from "../types/deletions.ts";
@@ -21,9 +21,7 @@ export async function deleteDeadLetters(
   const { ids, sqsIds, signal } = request;
   const wanted = sqsIds ?? ids;
   if (!Array.isArray(wanted) || wanted.length === 0)
-    throw new SpanMqError("ids or sqsIds must list the dead letters to delete", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("ids or sqsIds must list the dead letters to delete");
   const matches = createDeadLetterFilter(request);
   const broker = await network.open(request.broker);
   const subscribers = await readSubscribers(broker);

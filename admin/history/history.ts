@@ -1,4 +1,4 @@
-import { requireOptions, SpanMqError } from "../../client/internal.ts";
+import { invalidArgument, requireOptions } from "../../client/internal.ts";
 import { isDirectQueue } from "../../core/config/direct.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -24,9 +24,7 @@ export async function readMessageHistory(
   requireOptions("whyMessage", request);
   const { id, signal } = request;
   if (typeof id !== "string" || id.trim() === "")
-    throw new SpanMqError("the message id is missing: pass the id that send or publish returned", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("the message id is missing: pass the id that send or publish returned");
   const destination = parseOneDestination(request.destination);
   const subject = { id: id.trim(), destination, signal };
   // Only opening a broker has a time limit, because a scan must release the messages that it hides.

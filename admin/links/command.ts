@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { checkInteger, SpanMqError } from "../../client/internal.ts";
+import { checkInteger, invalidArgument, SpanMqError } from "../../client/internal.ts";
 import { linkRows, viewRows } from "../../core/broker/state/rows.ts";
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { viewPropagationMs } from "../../core/config/timing.ts";
@@ -67,9 +67,7 @@ export async function findLink(
       (each) => `"${formatLinkName(each, connectors)}"`,
     );
     const problem = connector ? `several links ${text}` : `no link ${text}`;
-    throw new SpanMqError(`the network has ${problem}: it has ${names.join(", ") || "none"}`, {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument(`the network has ${problem}: it has ${names.join(", ") || "none"}`);
   }
   const name = formatLinkName(connector, connectors);
   if (connector.removed)

@@ -1,4 +1,4 @@
-import { SpanMqError } from "../../client/internal.ts";
+import { invalidArgument, SpanMqError } from "../../client/internal.ts";
 import { type BodyPointer, getStoredEncoding, isSafeKey } from "../../core/message/pointer.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { type AdminNetwork, getErrorText, withTimeout } from "../shared/network.ts";
@@ -45,9 +45,7 @@ export async function readLargeBody(
     ({ id }) => broker.addresses.brokerOf(id)?.bodyBucket.name === name,
   );
   if (!owner || !isSafeKey(key))
-    throw new SpanMqError(`${address} is not a body in a bucket of network ${network.name}`, {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument(`${address} is not a body in a bucket of network ${network.name}`);
   // A dead letter can still point to the broker that sent it, which has its own credentials.
   const { addresses, bodies } =
     owner.id === broker.config.broker ? broker : await network.open(owner.id);

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { checkSelector, connect, SpanMqError } from "../../client/internal.ts";
+import { checkSelector, connect, invalidArgument, SpanMqError } from "../../client/internal.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { parseName } from "../shared/names.ts";
@@ -53,9 +53,7 @@ async function tailQueue(network: AdminNetwork, request: TailRequest): Promise<v
   const { signal, onMessage, onReady } = request;
   const found = await findQueue(network, request);
   if (found.home)
-    throw new SpanMqError(`${request.destination} has its home at ${found.home}: tail it there`, {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument(`${request.destination} has its home at ${found.home}: tail it there`);
   checkTailable(found);
   const { broker, queue } = found;
   onReady?.();

@@ -1,7 +1,7 @@
 import {
   checkMessageId,
   createPartnerOpener,
-  SpanMqError,
+  invalidArgument,
   waitUntilAfter,
 } from "../../client/internal.ts";
 import { cancelScheduledRows } from "../../core/broker/schedule/cancel.ts";
@@ -89,9 +89,7 @@ function createRequestMatcher({
   destination,
 }: CancelScheduledRequest): (record: ScheduledRecord) => boolean {
   if (ids === undefined ? destination === undefined : !Array.isArray(ids))
-    throw new SpanMqError("cancelScheduled needs an array of message ids, or a destination", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("cancelScheduled needs an array of message ids, or a destination");
   const wanted = ids && new Set(ids);
   const matchesName = createNameMatcher(destination);
   return (record) => (wanted?.has(record.messageId) ?? true) && matchesName(record.destination);

@@ -1,5 +1,9 @@
-import type { AwsOptions } from "../../client/internal.ts";
-import { checkInteger, SpanMqError } from "../../client/internal.ts";
+import {
+  type AwsOptions,
+  checkInteger,
+  invalidArgument,
+  SpanMqError,
+} from "../../client/internal.ts";
 import type { BrokerFilter, Listing, UnreachableBroker } from "../types/status.ts";
 import { type AdminBroker, openBroker, refreshBroker } from "./broker.ts";
 
@@ -122,7 +126,5 @@ function findLocation(locations: readonly AdminBrokerOptions[], name: string): A
   const location = locations.find(({ broker }) => broker === name);
   if (location) return location;
   const names = locations.map(({ broker }) => broker).join(", ");
-  throw new SpanMqError(`the network has no broker ${name}: use one of ${names}`, {
-    code: "INVALID_ARGUMENT",
-  });
+  throw invalidArgument(`the network has no broker ${name}: use one of ${names}`);
 }

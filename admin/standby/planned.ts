@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
-import { requireOptions, SpanMqError } from "../../client/internal.ts";
+import { invalidArgument, requireOptions, SpanMqError } from "../../client/internal.ts";
 import { maxQueueDelayMs } from "../../core/broker/schedule/resend.ts";
 import { findScheduled } from "../../core/broker/schedule/store.ts";
 import { canForward } from "../../core/config/connector-filter.ts";
@@ -134,9 +134,7 @@ export async function endPromotion(
   const current = findPromotionBetween(target.record, from, to);
   if (!current || (current.from !== from && !current.isEnded)) {
     const actual = current ? `: it is from ${to} to ${from}` : "";
-    throw new SpanMqError(`there is no promotion from ${from} to ${to}${actual}`, {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument(`there is no promotion from ${from} to ${to}${actual}`);
   }
   if (isForced(current)) await requireMovedBacklog(source, current, request);
   const homeMove = await planHomeMove(pair, promotion);
@@ -253,9 +251,7 @@ async function openPair(
   const isStandby = (standby: string, primary: string): boolean =>
     listStandbysOf(target.config, brokerId(primary)).includes(brokerId(standby));
   if (isStandby(to, from) || isStandby(from, to)) return [source, target];
-  throw new SpanMqError(`neither ${from} nor ${to} is a standby of the other`, {
-    code: "INVALID_ARGUMENT",
-  });
+  throw invalidArgument(`neither ${from} nor ${to} is a standby of the other`);
 }
 
 function decide(

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { requireOptions, SpanMqError } from "../../client/internal.ts";
+import { invalidArgument, requireOptions, type SpanMqError } from "../../client/internal.ts";
 import { listPrimariesOf } from "../../core/config/standby.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
@@ -63,9 +63,8 @@ function chooseSince({
   planned,
 }: PromoteRequest): number | "all" | undefined {
   if ([since !== undefined, all, planned].filter(Boolean).length > 1)
-    throw new SpanMqError("use only one of since, all and planned", { code: "INVALID_ARGUMENT" });
-  if (sinceFor !== undefined && since === undefined)
-    throw new SpanMqError("sinceFor needs since", { code: "INVALID_ARGUMENT" });
+    throw invalidArgument("use only one of since, all and planned");
+  if (sinceFor !== undefined && since === undefined) throw invalidArgument("sinceFor needs since");
   if (all) return "all";
   return since === undefined ? undefined : toTime("since", since);
 }
@@ -75,8 +74,7 @@ function notStandbyError({ config }: AdminBroker, from: string): SpanMqError {
   const isReversed = listPrimariesOf(config, brokerId(from)).includes(config.broker);
   const kept = primaries.length > 0 ? `only for ${primaries.join(", ")}` : "for no broker";
   const advice = isReversed ? ` To move work back from ${from}, use a planned promotion.` : "";
-  return new SpanMqError(
+  return invalidArgument(
     `broker ${config.broker} is not a standby of ${from}: it keeps copies ${kept}.${advice}`,
-    { code: "INVALID_ARGUMENT" },
   );
 }

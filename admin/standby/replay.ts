@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import {
   checkSelector,
   checkSendDestination,
+  invalidArgument,
   requireOptions,
   SpanMqError,
   toSubscriptionKey,
@@ -35,9 +36,8 @@ export async function replay(
   requireOptions("replay", request);
   checkWaitOptions(request);
   if (network.brokers.some(({ broker }) => broker === request.to))
-    throw new SpanMqError(
+    throw invalidArgument(
       `to names a destination, not a broker: write queue://${request.to} if you mean a queue`,
-      { code: "INVALID_ARGUMENT" },
     );
   const destination = parseName(request.destination);
   const to = request.to === undefined ? undefined : parseName(request.to);
@@ -45,10 +45,7 @@ export async function replay(
   const selector = checkSelector(request.selector);
   const since = toTime("since", request.since);
   const until = toTime("until", request.until ?? Date.now());
-  if (since >= until)
-    throw new SpanMqError("since must be earlier than until, and in the past", {
-      code: "INVALID_ARGUMENT",
-    });
+  if (since >= until) throw invalidArgument("since must be earlier than until, and in the past");
   const { config } = await openAnyBroker(network);
   const { primary, standby } = findJournal(config, destination, request.from);
   const job = {
@@ -63,8 +60,7 @@ export async function replay(
     ...(request.dryRun && { isDryRun: true }),
   } as const;
   if (!request.subscription) return runJob(await network.open(standby), job, request);
-  if (to)
-    throw new SpanMqError("use only one of to and subscription", { code: "INVALID_ARGUMENT" });
+  if (to) throw invalidArgument("use only one of to and subscription");
   const { clientID, subscriptionName } = request.subscription;
   const subscription = toSubscriptionKey(clientID, subscriptionName);
   const targeted = { ...job, job: "replay-subscription", subscription } as const;
@@ -137,5 +133,5 @@ function findJournal(
       "name one of them in --from (from in the API)"
     : `${key} has no standby at ${from ?? "any broker"}, so its messages are not retained: ` +
       "add standby to its destination policy";
-  throw new SpanMqError(message, { code: "INVALID_ARGUMENT" });
+  throw invalidArgument(message);
 }

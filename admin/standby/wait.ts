@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, isDeepStrictEqual } from "node:util";
-import { checkInteger, SpanMqError } from "../../client/internal.ts";
+import { checkInteger, invalidArgument, SpanMqError } from "../../client/internal.ts";
 import type { PromoteRequest, RecoveryResult } from "../types/standby.ts";
 
 export type WaitOptions = Pick<PromoteRequest, "timeoutMs" | "signal" | "onProgress">;
@@ -62,9 +62,8 @@ const earliestTimeMs = 1e12;
 export function toTime(name: string, value: Date | number): number {
   const time = value instanceof Date ? value.getTime() : value;
   if (Number.isSafeInteger(time) && time >= earliestTimeMs) return time;
-  throw new SpanMqError(
+  throw invalidArgument(
     `${name} ${inspect(value)} must be a Date or milliseconds since the epoch, ` +
       "such as Date.now() - 3_600_000",
-    { code: "INVALID_ARGUMENT" },
   );
 }

@@ -27,7 +27,7 @@ import {
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { parseDestinationOrThrow } from "../producer/message.ts";
 import type { ConnectionContext } from "../shared/context.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, SpanMqError } from "../shared/errors.ts";
 import { type Signals, waitUntil } from "../shared/waiting.ts";
 import { proveGrants } from "./grants.ts";
 
@@ -41,12 +41,9 @@ const inUseGraceMs = 10_000;
 /** Validates the two names that identify an unshared durable subscription. */
 export function toDurableKey(clientID: string | undefined, subscriptionName: string): DurableKey {
   if (!clientID) {
-    throw new SpanMqError(
+    throw invalidArgument(
       `durable subscription ${subscriptionName} needs an owner: ` +
         "give connect a clientID, the same one each time, or subscribe with { shared: true }",
-      {
-        code: "INVALID_ARGUMENT",
-      },
     );
   }
   return toSubscriptionKey(clientID, subscriptionName);
@@ -59,9 +56,8 @@ export function toSubscriptionKey(
 ): DurableKey {
   for (const [name, value] of Object.entries({ ...(clientID && { clientID }), subscriptionName })) {
     if (typeof value === "string" && value !== "" && value.length <= maxDurableIdLength) continue;
-    throw new SpanMqError(
+    throw invalidArgument(
       `${name} ${JSON.stringify(value)} must have 1 to ${maxDurableIdLength} characters`,
-      { code: "INVALID_ARGUMENT" },
     );
   }
   return { clientID: clientID || "", subscriptionName };

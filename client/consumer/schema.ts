@@ -1,4 +1,4 @@
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument } from "../shared/errors.ts";
 import type { Handler, MessageHandler } from "./handler.ts";
 import { type SpanMqMessage, withJsonMethod } from "./message.ts";
 import { invalidMessageError } from "./unrecoverable.ts";
@@ -38,9 +38,7 @@ const maxReportedIssues = 5;
 /** Throws unless the option is omitted or a Standard Schema. */
 export function checkSchema(schema: StandardSchema | undefined): void {
   if (!schema || typeof schema["~standard"]?.validate === "function") return;
-  throw new SpanMqError("schema must be a Standard Schema, such as one from Zod or Valibot", {
-    code: "INVALID_ARGUMENT",
-  });
+  throw invalidArgument("schema must be a Standard Schema, such as one from Zod or Valibot");
 }
 
 /**

@@ -16,6 +16,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { withDefaultBroker } from "../shared/default-broker.ts";
 import {
   guardProblemListener,
+  invalidArgument,
   printProblem,
   requireOptions,
   SpanMqError,
@@ -108,9 +109,7 @@ export function spanmqMiddleware<Schema extends StandardSchema | undefined = und
     async after(request) {
       const invocation = invocations.get(request);
       if (!invocation?.running)
-        throw new SpanMqError("no message was handled: call event.consume(handler)", {
-          code: "INVALID_ARGUMENT",
-        });
+        throw invalidArgument("no message was handled: call event.consume(handler)");
       await invocation.running;
       if (hasFailedSnsRecord(invocation))
         throw new SpanMqError("the SNS message was not handled", { code: "HANDLER_FAILED" });
@@ -140,9 +139,7 @@ function respond(request: Omit<MiddyRequest<never>, "event">, batch: Batch): voi
 
 function consume(invocation: Invocation, handler: MessageHandler): Promise<void> {
   if (typeof handler !== "function" || invocation.running !== undefined)
-    throw new SpanMqError("call event.consume once, with a function that handles one message", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("call event.consume once, with a function that handles one message");
   const traced = traceHandler(invocation.context.config.broker, handler, "invocation");
   invocation.running = processBatch(invocation, traced).then(() => {
     invocation.isFinished = true;

@@ -8,7 +8,7 @@ import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import { decodeConsumed, readHeaderDestination } from "../../core/message/decode/decode.ts";
 import type { Message, TransportRecord } from "../../core/message/message.ts";
 import type { ConnectionContext } from "../shared/context.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, SpanMqError } from "../shared/errors.ts";
 
 /** One record of an SQS or SNS event. */
 export interface EventRecord {
@@ -24,15 +24,12 @@ export interface EventRecord {
 export function readEventRecords(event: SQSEvent | SNSEvent | undefined): EventRecord[] {
   const records: readonly (SQSRecord | SNSEventRecord)[] | undefined = event?.Records;
   if (!Array.isArray(records) || !records.every((record) => record?.Sns ?? record?.receiptHandle))
-    throw new SpanMqError("the event is not from SQS or SNS: check the function's event source", {
-      code: "INVALID_ARGUMENT",
-    });
+    throw invalidArgument("the event is not from SQS or SNS: check the function's event source");
   // Serialising a parsed body again could change it, such as the digits of a large number.
   if (records.some((record) => typeof (record.Sns ? record.Sns.Message : record.body) !== "string"))
-    throw new SpanMqError(
+    throw invalidArgument(
       "another middleware has already parsed the message bodies: " +
         "use spanmqMiddleware() before it, as in .use(spanmqMiddleware()).use(eventNormalizer())",
-      { code: "INVALID_ARGUMENT" },
     );
   return records.map((record) => (record.Sns ? fromSnsRecord(record) : fromSqsRecord(record)));
 }

@@ -12,7 +12,7 @@ import type { ClaimKey } from "./claim.ts";
  * Arrivals of a topic message share a key whatever route they took, so the first one wins. The feed
  * sends to each link separately, so its keys include the link.
  *
- * A queue message's key includes its broker path. Otherwise two duplicates that pass each other
+ * A queue message's key includes its broker path. Otherwise two arrivals that pass each other
  * between brokers could both be dropped as duplicates, and the message would be lost. A message
  * that is replayed (sent back to an earlier broker) has a longer path, so it is not a duplicate
  * either.
