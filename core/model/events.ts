@@ -43,9 +43,6 @@ const wireNames = {
   reconcile: "judge",
   "sync-demand": "compare",
 } as const;
-const namesByWireName = new Map<string, string>(
-  Object.entries(wireNames).map(([name, wireName]) => [wireName, name]),
-);
 
 type WireNames = typeof wireNames;
 type NamesByWireName = { [Name in keyof WireNames as WireNames[Name]]: Name };
@@ -85,8 +82,10 @@ export function fromWireEvent(event: WireEvent): ControlEvent {
     }
     case "pass-result":
       return { event: "drain-result", result: fromWireDrainResult(event.result) };
-    default:
-      return { ...event, event: namesByWireName.get(event.event) ?? event.event } as ControlEvent;
+    default: {
+      const renamed = Object.entries(wireNames).find(([, wireName]) => wireName === event.event);
+      return { ...event, event: renamed?.[0] ?? event.event } as ControlEvent;
+    }
   }
 }
 

@@ -1,45 +1,10 @@
-import * as z from "zod";
 import type { DestinationKey } from "../destination/destination.ts";
-import type { BrokerId } from "../ids.ts";
-import { idSchema } from "../message/wire/schema.ts";
-import { definitionSchema } from "./subscriptions.ts";
+import type { JobRequest } from "./job-request.ts";
 
 // Operators send job requests to a standby's task queue, and read the progress from its state
 // table. Times are milliseconds since the epoch.
 
-const commonFields = {
-  /** A random id, which is also the id of the job's row. */
-  id: z.string().min(1).max(64),
-  /** The primary whose journal is read. */
-  from: idSchema<BrokerId>(),
-  /** Counts the messages and changes nothing. */
-  isDryRun: z.boolean().exactOptional(),
-};
-
-export const jobRequestSchema = z.discriminatedUnion("job", [
-  z.object({
-    job: z.literal("promote"),
-    ...commonFields,
-    /** The oldest copies to recover, or all of them. It is for consumers that send no receipts. */
-    since: z.union([z.int(), z.literal("all")]).exactOptional(),
-    /** The name, pattern or composite that `since` applies to. By default it applies to all. */
-    sinceFor: idSchema<DestinationKey>().exactOptional(),
-  }),
-  z.object({
-    /** A standby of 0.3 must not take a subscription's replay for one to all subscribers. */
-    job: z.enum(["replay", "replay-subscription"]),
-    ...commonFields,
-    destination: idSchema<DestinationKey>(),
-    since: z.int(),
-    until: z.int(),
-    selector: z.string().exactOptional(),
-    /** Another destination that receives the messages instead. */
-    to: idSchema<DestinationKey>().exactOptional(),
-    /** The standby's durable subscription that alone receives them. */
-    subscription: definitionSchema.shape.durable.exactOptional(),
-  }),
-]);
-export type JobRequest = Readonly<z.output<typeof jobRequestSchema>>;
+export type { JobRequest };
 
 /** The progress of a promotion or replay job. */
 export interface JobRecord {

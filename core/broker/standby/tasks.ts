@@ -2,12 +2,8 @@ import * as z from "zod";
 import { listPrimariesOf } from "../../config/standby.ts";
 import type { TransportRecord } from "../../message/message.ts";
 import { parseJson } from "../../message/wire/text.ts";
-import {
-  isRunning,
-  type JobRecord,
-  type JobRequest,
-  jobRequestSchema,
-} from "../../standby/jobs.ts";
+import { jobRequestSchema } from "../../standby/job-request.ts";
+import { isRunning, type JobRecord, type JobRequest } from "../../standby/jobs.ts";
 import { deadLetterUndecodable } from "../dispatch/send/undecodable.ts";
 import { describeError, reportFault } from "../health/faults.ts";
 import { getLocalAddresses } from "../local-addresses.ts";
