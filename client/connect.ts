@@ -7,8 +7,10 @@ import { openContext } from "./open-context.ts";
 import { createConnectionId } from "./shared/context.ts";
 import { withDefaultBroker } from "./shared/default-broker.ts";
 import { guardProblemListener, printProblem, requireOptions } from "./shared/errors.ts";
+import { maxLingerMs } from "./shared/linger.ts";
 import type { ConnectOptions } from "./shared/options.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
+import { checkInteger } from "./shared/validation.ts";
 
 /**
  * Connects to one of several brokers, and moves to another when that broker fails.
@@ -43,6 +45,8 @@ export async function connect(
   given: Partial<ConnectOptions> | FailoverOptions = {},
 ): Promise<SpanMqConnection> {
   requireOptions("connect", given);
+  const { lingerMs } = given;
+  checkInteger("lingerMs", lingerMs, 0, maxLingerMs);
   if (isFailover(given)) return connectWithFailover(given, openContext);
   const options = withDefaultBroker(given);
   const onProblem = guardProblemListener(options.onProblem ?? printProblem);
@@ -50,7 +54,7 @@ export async function connect(
   return openWithPools(async (pools) => {
     const pooled = { ...options, [poolsOption]: pools };
     const context = await openContext(pooled, createConnectionId(), onProblem);
-    return createConnection({ ...context, awsOptions: options, pools }, options.signal);
+    return createConnection({ ...context, awsOptions: options, lingerMs, pools }, options.signal);
   });
 }
 

@@ -26,10 +26,12 @@ import { TemporaryDestinations } from "./request/temporary-destinations.ts";
 import { createClose } from "./shared/closing.ts";
 import type { ConnectionContext } from "./shared/context.ts";
 import { closedError } from "./shared/errors.ts";
+import { type Linger, startLinger } from "./shared/linger.ts";
 import type { ConsumeOptions, SubscribeOptions } from "./shared/options.ts";
 import { createDestinationChecker } from "./shared/suspicious-destinations.ts";
 import { TaskSet } from "./shared/tasks.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
+import { createSharedController } from "./shared/waiting.ts";
 import { traceHandler } from "./tracing/spans.ts";
 
 /** A connection, with the parts of it that failover uses directly. */
@@ -45,6 +47,7 @@ export interface ConnectionParts {
     destination: string,
     body: string | Uint8Array,
     options: SendOptions,
+    linger?: Linger,
   ): Promise<Submission>;
 }
 
@@ -60,7 +63,7 @@ export function createConnectionParts(
   context: ConnectionContext,
   signal?: AbortSignal,
 ): ConnectionParts {
-  const closing = new AbortController();
+  const closing = createSharedController();
   const producer = createProducer(context);
   const cancel = createCanceller(context);
   const consumers = new ConsumerRegistry(context, closing.signal);
@@ -71,9 +74,7 @@ export function createConnectionParts(
       consume: (queue, handler) => connection.consume(queue, handler),
       async send(method, destination, body, options, getReplyTo) {
         const replyTo = await getReplyTo({ context, inbox });
-        return trackCall(() =>
-          complete(producer[method](destination, body, { ...options, replyTo }), options),
-        );
+        return trackCall(() => produce(method, destination, body, { ...options, replyTo }));
       },
     },
     context.onProblem,
@@ -115,6 +116,17 @@ export function createConnectionParts(
     return sendUnlessAborted(() => trackCall(send), options?.signal, context.onProblem);
   }
 
+  async function produce(
+    method: "send" | "publish",
+    destination: string,
+    body: string | Uint8Array,
+    options: SendOptions,
+  ): Promise<string> {
+    const linger = startLinger(context.lingerMs, closing.signal);
+    const submission = await producer[method](destination, body, options, linger);
+    return submission.complete(options);
+  }
+
   function prepareHandler(handler: Handler<never>, schema?: StandardSchema): MessageHandler {
     return traceHandler(context.config.broker, applySchema(handler, schema), "poll");
   }
@@ -140,15 +152,12 @@ export function createConnectionParts(
     id: context.id,
     async send(queue, body, options) {
       checkDestination(queue, "queue");
-      return trackSend(
-        () => complete(producer.send(queue, serializeBody(body), options ?? {}), options),
-        options,
-      );
+      return trackSend(() => produce("send", queue, serializeBody(body), options ?? {}), options);
     },
     async publish(topic, body, options) {
       checkDestination(topic);
       return trackSend(
-        () => complete(producer.publish(topic, serializeBody(body), options ?? {}), options),
+        () => produce("publish", topic, serializeBody(body), options ?? {}),
         options,
       );
     },
@@ -211,17 +220,10 @@ export function createConnectionParts(
     close,
     [Symbol.asyncDispose]: close,
   };
-  const submit: ConnectionParts["submit"] = async (method, destination, body, options) => {
+  const submit: ConnectionParts["submit"] = async (method, destination, body, options, linger) => {
     checkDestination(destination, method === "send" ? "queue" : undefined);
-    return trackSend(() => producer[method](destination, body, options), options);
+    return trackSend(() => producer[method](destination, body, options, linger), options);
   };
   const listHomeBlockers = (): string[] => consumers.listHomeBlockers();
   return { connection, inbox, temporaries, listHomeBlockers, submit };
-}
-
-async function complete(
-  submission: Promise<Submission>,
-  options: SendOptions | undefined,
-): Promise<string> {
-  return (await submission).complete(options);
 }

@@ -36,9 +36,9 @@ interface FailoverContext extends Pick<ConnectionContext, "id" | "onProblem"> {
 /** Creates a connection whose producers and consumers follow the selected broker. */
 export function createFailoverConnection(
   { id, onProblem, selection, disconnect, stopped }: FailoverContext,
-  { clientID, onMove, resendInDoubt, signal }: FailoverOptions,
+  { clientID, lingerMs, onMove, resendInDoubt, signal }: FailoverOptions,
 ): SpanMqFailoverConnection {
-  const producer = new FailoverProducer(selection, resendInDoubt, onProblem);
+  const producer = new FailoverProducer(selection, resendInDoubt, lingerMs, onProblem);
   const consumers = new FailoverRegistry(selection, onProblem);
   const requester = new Requester(
     {
@@ -54,6 +54,7 @@ export function createFailoverConnection(
 
   /** Failover continues until the last handler and send have finished. */
   async function shutDown(): Promise<void> {
+    producer.stopLingering();
     await Promise.all([consumers.stopAll(), deleteTemporaries(selection)]);
     haveHandlersFinished = true;
     requester.close();

@@ -9,7 +9,9 @@ import {
 } from "../producer/message.ts";
 import type { Submission } from "../producer/producer.ts";
 import type { ReplyToProvider } from "../request/requester.ts";
+import { startLinger } from "../shared/linger.ts";
 import { TaskSet } from "../shared/tasks.ts";
+import { createSharedController } from "../shared/waiting.ts";
 import { FailoverError, isOutage } from "./errors.ts";
 import { orderAtRiskError } from "./left-behind.ts";
 import type { BrokerSelection } from "./selection.ts";
@@ -19,6 +21,8 @@ import type { BrokerSession } from "./session.ts";
 export class FailoverProducer {
   readonly #selection: BrokerSelection;
   readonly #resendInDoubt: boolean | undefined;
+  readonly #lingerMs: number | undefined;
+  readonly #flush = createSharedController();
   readonly #onProblem: (problem: Error) => void;
   readonly #fifoSends = new TaskSet();
   readonly #lastBrokerByFifoDestination = new Map<string, string>();
@@ -26,10 +30,12 @@ export class FailoverProducer {
   constructor(
     selection: BrokerSelection,
     resendInDoubt: boolean | undefined,
+    lingerMs: number | undefined,
     onProblem: (problem: Error) => void,
   ) {
     this.#selection = selection;
     this.#resendInDoubt = resendInDoubt;
+    this.#lingerMs = lingerMs;
     this.#onProblem = onProblem;
   }
 
@@ -45,9 +51,16 @@ export class FailoverProducer {
     // The caller may reuse its buffer and properties while the message waits for a broker.
     const bodyCopy = snapshotBody(body);
     const optionsCopy = { ...options, properties: { ...options.properties } };
+    const linger = startLinger(this.#lingerMs, this.#flush.signal);
     const deliver = () =>
       this.#deliver(destination, getReplyTo, (session, replyTo) =>
-        session.submit(method, name, bodyCopy, { ...optionsCopy, ...(replyTo && { replyTo }) }),
+        session.submit(
+          method,
+          name,
+          bodyCopy,
+          { ...optionsCopy, ...(replyTo && { replyTo }) },
+          linger,
+        ),
       );
     const submission = isFifoDestination(destination)
       ? await this.#fifoSends.run(
@@ -57,6 +70,11 @@ export class FailoverProducer {
       : await deliver();
     // A standby's copy neither holds up the group nor counts as an outage of the broker.
     return submission.complete(optionsCopy);
+  }
+
+  /** Sends the lingering messages now, and later ones without a wait. */
+  stopLingering(): void {
+    this.#flush.abort();
   }
 
   /** Every outage leaves a send in doubt, because the SDK reports only its last attempt. */

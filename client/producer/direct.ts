@@ -13,6 +13,7 @@ import { isScheduled } from "../../core/message/schedule.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import type { StateStore } from "../../core/ports/state.ts";
 import { SpanMqError } from "../shared/errors.ts";
+import type { Linger } from "../shared/linger.ts";
 import { trackDirectRoute } from "./direct-routes.ts";
 import { createFailFastSender, type QueueSender } from "./senders.ts";
 
@@ -31,13 +32,13 @@ interface DirectContext {
 }
 
 /** Resolves with whether the queue has confirmed the message. If not, it may still have it. */
-type DirectSend = (wire: WireMessage, bytes: number) => Promise<boolean>;
+type DirectSend = (wire: WireMessage, bytes: number, linger?: Linger) => Promise<boolean>;
 
 export interface DirectSender {
   /** Whether the message's queue has the `direct` policy, and the message needs no broker. */
   isEligible(message: ProducerMessage): boolean;
   /** Sends an eligible message, if its queue has a direct route now. Never rejects. */
-  trySend(queue: Destination, wire: WireMessage, bytes: number): Promise<boolean>;
+  trySend(queue: Destination, wire: WireMessage, bytes: number, linger?: Linger): Promise<boolean>;
 }
 
 /** Returns undefined if the broker has no queue with the `direct` policy. */
@@ -56,14 +57,14 @@ export function createDirectSender(context: DirectContext): DirectSender | undef
       message.destination.kind === "queue" &&
       routes.has(message.destination.name) &&
       !needsBroker(config, message),
-    async trySend(queue, wire, bytes) {
+    async trySend(queue, wire, bytes, linger) {
       const getRoute = routes.get(queue.name);
       const broker = await getRoute?.();
       if (!getRoute || broker === undefined) return false;
       const key = `${broker} ${queue.name}`;
       const send = targets.get(key) ?? createTarget(context, broker, queue, getRoute);
       targets.set(key, send);
-      return send(wire, bytes);
+      return send(wire, bytes, linger);
     },
   };
 }
@@ -101,7 +102,7 @@ function createTarget(
     if ((await getRoute()) !== broker) throw routeEnded;
   }
 
-  return async (wire, bytes) => {
+  return async (wire, bytes, linger) => {
     if (retryAt !== undefined) {
       if (Date.now() < retryAt) return false;
       retryAt = Date.now() + retryIntervalMs;
@@ -109,7 +110,7 @@ function createTarget(
     sender ??= createFailFastSender(sqs(region), url, checkRoute);
     const used = sender;
     try {
-      await used(toQueueFields(wire), bytes);
+      await used(toQueueFields(wire), bytes, linger);
       if (used === sender) retryAt = undefined;
       return true;
     } catch (cause) {

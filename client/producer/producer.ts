@@ -28,6 +28,7 @@ import { copyBody, snapshotBody } from "../large/snapshot.ts";
 import { createPropertyChecker } from "../shared/broker-properties.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
+import type { Linger } from "../shared/linger.ts";
 import { createTypoChecker } from "../shared/mistyped-destinations.ts";
 import { waitUntil } from "../shared/waiting.ts";
 import { continuesUnprotected } from "../standby/send-option.ts";
@@ -68,8 +69,18 @@ interface Encoded {
 
 /** Each method resolves when the broker has accepted the message. */
 export interface Producer {
-  send(queue: string, body: string | Uint8Array, options?: SendOptions): Promise<Submission>;
-  publish(topic: string, body: string | Uint8Array, options?: SendOptions): Promise<Submission>;
+  send(
+    queue: string,
+    body: string | Uint8Array,
+    options?: SendOptions,
+    linger?: Linger,
+  ): Promise<Submission>;
+  publish(
+    topic: string,
+    body: string | Uint8Array,
+    options?: SendOptions,
+    linger?: Linger,
+  ): Promise<Submission>;
 }
 
 /** A message that the broker has accepted. The next message of its FIFO group may follow. */
@@ -100,17 +111,23 @@ export function createProducer(context: ConnectionContext): Producer {
     queue: string,
     body: string | Uint8Array,
     options: SendOptions = {},
+    linger?: Linger,
   ): Promise<Submission> {
     const destination = parseDestinationOrTemporary(queue, "queue");
     checkTypos(destination);
     const message = buildMessage(destination, body, options);
-    return traceSend(config.broker, message, withOffload(sendToQueue));
+    return traceSend(
+      config.broker,
+      message,
+      withOffload((...versions) => sendToQueue(linger, ...versions)),
+    );
   }
 
   async function publish(
     name: string,
     body: string | Uint8Array,
     options: SendOptions = {},
+    linger?: Linger,
   ): Promise<Submission> {
     const topic = parseDestinationOrTemporary(name, "topic");
     checkTypos(topic);
@@ -122,10 +139,11 @@ export function createProducer(context: ConnectionContext): Producer {
       isComposite(topic) ||
       isTemporary(topic) ||
       isScheduled(message);
+    const submit = needsBroker ? sendToIngress : publishToTopic;
     return traceSend(
       config.broker,
       message,
-      withOffload(needsBroker ? sendToIngress : publishToTopic),
+      withOffload((...versions) => submit(linger, ...versions)),
     );
   }
 
@@ -143,21 +161,23 @@ export function createProducer(context: ConnectionContext): Producer {
 
   /** Tries a `direct` queue first. If that send is in doubt, both copies have the same id. */
   async function sendToQueue(
+    linger: Linger | undefined,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
-    if (!direct?.isEligible(message)) return sendToIngress(message, traced);
+    if (!direct?.isEligible(message)) return sendToIngress(linger, message, traced);
     const directId = toDirectId(randomUUID());
     // The fallback is encoded after an await, by which time the caller may have reused its buffer.
     const fields = { directId, body: copyBody(message.body) };
     const versions = [{ ...message, ...fields }, traced && { ...traced, ...fields }] as const;
     const { wire, bytes } = encodeWithinLimit(...versions, encodeForDirectSend);
-    if (!(await direct.trySend(message.destination, wire, bytes)))
-      return sendToIngress(...versions);
+    if (!(await direct.trySend(message.destination, wire, bytes, linger)))
+      return sendToIngress(linger, ...versions);
     return { messageId: directId, complete: async () => directId };
   }
 
   async function publishToTopic(
+    linger: Linger | undefined,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
@@ -172,7 +192,7 @@ export function createProducer(context: ConnectionContext): Producer {
       ...(isFifoDestination(topic) && fifoFields(getMessageGroup(message, sha256))),
     };
     const sendToTopic = getTopicSender(topic);
-    const accepted = await sendToTopic(entry, bytes).catch(async (error: unknown) => {
+    const accepted = await sendToTopic(entry, bytes, linger).catch(async (error: unknown) => {
       if (!isNotFoundError(error)) throw error;
       await createTopicOnce(topic);
       return sendToTopic(entry, bytes);
@@ -185,6 +205,7 @@ export function createProducer(context: ConnectionContext): Producer {
    * a message for a composite destination (`a,b`) to each part.
    */
   async function sendToIngress(
+    linger: Linger | undefined,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
@@ -196,8 +217,12 @@ export function createProducer(context: ConnectionContext): Producer {
     if (undeclared) throw undeclaredError(config.broker, undeclared);
     const entry = toQueueFields(wire);
     const accepted = isFifoDestination(destination)
-      ? await sendFifo({ ...entry, ...fifoFields(getSharedQueueGroup(message, sha256)) }, bytes)
-      : await sendStandard({ ...entry, ...fairQueueFields(destination) }, bytes);
+      ? await sendFifo(
+          { ...entry, ...fifoFields(getSharedQueueGroup(message, sha256)) },
+          bytes,
+          linger,
+        )
+      : await sendStandard({ ...entry, ...fairQueueFields(destination) }, bytes, linger);
     const { deduplicationId, directId } = message;
     const MessageId = deduplicationId
       ? deriveMessageId(destination, deduplicationId, sha256)

@@ -12,11 +12,12 @@ import {
 } from "@aws-sdk/client-sqs";
 import { classifySendError } from "../../aws/shared/errors.ts";
 import { createBatcher, withEntryIds } from "../shared/batcher.ts";
+import type { Linger } from "../shared/linger.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { runUntraced } from "../tracing/opentelemetry.ts";
 
 /** Sends one message, batched with concurrent ones. */
-type Sender<E> = (entry: E, bytes: number) => Promise<Accepted>;
+type Sender<E> = (entry: E, bytes: number, linger?: Linger) => Promise<Accepted>;
 type QueueEntry = Omit<SendMessageBatchRequestEntry, "Id">;
 export type QueueSender = Sender<QueueEntry>;
 export type TopicSender = Sender<Omit<PublishBatchRequestEntry, "Id">>;
@@ -91,10 +92,12 @@ function createSender<E extends { MessageGroupId?: string | undefined }>(
   const add = createBatcher<E, Accepted>((entries) =>
     runUntraced(() => sendEntries(target, entries)),
   );
-  const addToBatch: Sender<E> = (entry, bytes) => add(entry, bytes, readInvocationTraceId());
+  const addToBatch: Sender<E> = (entry, bytes, linger) =>
+    add(entry, bytes, readInvocationTraceId(), linger);
   if (!target.isFifo) return addToBatch;
   const sends = new TaskSet();
-  return (entry, bytes) => sends.run(() => addToBatch(entry, bytes), entry.MessageGroupId);
+  return (entry, bytes, linger) =>
+    sends.run(() => addToBatch(entry, bytes, linger), entry.MessageGroupId);
 }
 
 /**

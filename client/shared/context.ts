@@ -31,6 +31,8 @@ export interface ConnectionContext extends MarkerPorts {
    * Absent with failover, where all brokers must share one store.
    */
   readonly awsOptions?: AwsOptions | undefined;
+  /** Absent with failover, which starts the linger time before it chooses a broker. */
+  readonly lingerMs?: number | undefined;
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly stateStore: StateStore;

@@ -22,6 +22,13 @@ export interface BrokerOptions extends AwsOptions {
 export interface ConnectOptions extends BrokerOptions {
   /** Owns durable and shared subscriptions. Use the same value each time, at most 100 characters. */
   readonly clientID?: string;
+  /**
+   * How long a message may wait for others to share its SQS or SNS call, from 0 to 10000. A full
+   * batch leaves at once, and `close()` sends the rest. Leave it at 0 if you await each send before
+   * the next, because every send would wait this long.
+   * @default 0
+   */
+  readonly lingerMs?: number;
   /** Receives background errors, such as a failed poll or handler. @default a warning on stderr */
   readonly onProblem?: (problem: Error) => void;
   /** Closes the connection gracefully when it aborts. */

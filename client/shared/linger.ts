@@ -1,0 +1,49 @@
+import { withResolvers } from "../../core/with-resolvers.ts";
+import { onAbort } from "./waiting.ts";
+
+export const maxLingerMs = 10_000;
+
+/**
+ * How long one message may wait for others to share its call.
+ *
+ * The time runs from the application's call. A message therefore does not linger again after it has
+ * waited for its FIFO group, or when it falls back to another queue or broker.
+ */
+export interface Linger {
+  /** A value of `performance.now()`. */
+  readonly endsAt: number;
+  /** Aborts when the connection starts to close. */
+  readonly flush: AbortSignal;
+}
+
+export function startLinger(lingerMs: number | undefined, flush: AbortSignal): Linger | undefined {
+  if (!lingerMs || flush.aborted) return undefined;
+  return { endsAt: performance.now() + lingerMs, flush };
+}
+
+/** Holds back one batch, until the earliest end of its messages' linger times. */
+export class LingerTimer {
+  readonly #done = withResolvers<void>();
+  readonly ended: Promise<void> = this.#done.promise;
+  #endsAt = Number.POSITIVE_INFINITY;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(flush: AbortSignal) {
+    const removeListener = onAbort(flush, () => this.end());
+    void this.ended.then(removeListener);
+  }
+
+  /** Brings the end forward to `endsAt`. The timer keeps the process alive. */
+  endBy(endsAt: number): void {
+    if (endsAt >= this.#endsAt) return;
+    this.#endsAt = endsAt;
+    clearTimeout(this.#timer);
+    const remainingMs = endsAt - performance.now();
+    if (remainingMs > 0) this.#timer = setTimeout(this.#done.resolve, remainingMs);
+    else this.#done.resolve();
+  }
+
+  end(): void {
+    this.endBy(Number.NEGATIVE_INFINITY);
+  }
+}
