@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
-import { readdir, rm, stat } from "node:fs/promises";
+import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { type BuildOptions, build } from "esbuild";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { bundling, moduleAliases } from "../infra/bundling.ts";
 
 /** The size and load time of a bundled Lambda handler. */
@@ -46,11 +46,11 @@ export async function listHandlerEntries(): Promise<string[]> {
   return files.filter((file) => file.endsWith(".entry.ts")).map((file) => join("functions", file));
 }
 
-/** The esbuild form of the options with which the CDK bundles a handler in a checkout. */
+/** The options of the package's handlers. A checkout differs only in how it keeps function names. */
 export const handlerBuildOptions = {
   bundle: true,
   minify: bundling.minify,
-  sourcemap: bundling.sourceMap,
+  plugins: [addStackNames()],
   platform: "node",
   format: bundling.format,
   target: bundling.target,
@@ -60,6 +60,20 @@ export const handlerBuildOptions = {
   banner: { js: bundling.banner },
   logLevel: "warning",
 } satisfies BuildOptions;
+
+/** Only bundles get this import, because the local runtime loads entries into the user's process. */
+function addStackNames(): Plugin {
+  const module = JSON.stringify(resolve(import.meta.dirname, "../functions/shared/stack-names.ts"));
+  return {
+    name: "add-stack-names",
+    setup(plugin) {
+      plugin.onLoad({ filter: /\.entry\.ts$/ }, async ({ path }) => ({
+        contents: `import ${module};${await readFile(path, "utf8")}`,
+        loader: "ts",
+      }));
+    },
+  };
+}
 
 async function measureBundle(entry: string, outdir: string): Promise<Bundle> {
   const file = resolve(outdir, basename(entry).replace(/\.ts$/, ".mjs"));

@@ -66,7 +66,7 @@ export class BrokerFunction extends Construct {
       architecture: Architecture.ARM_64,
       memorySize: props.memorySize,
       timeout: Duration.seconds(props.timeoutSeconds),
-      environment: { NODE_OPTIONS: "--enable-source-maps", ...props.environment },
+      environment: props.environment,
       // A valid route can exceed Lambda's recursion limit. SpanMQ stops loops itself, because each
       // message lists the brokers that it has crossed.
       recursiveLoop: RecursiveLoop.ALLOW,

@@ -30,6 +30,7 @@ test.for([
     target: bundling.target,
     mainFields: bundling.mainFields,
     minify: bundling.minify,
+    keepNames: bundling.keepNames,
     external: bundling.externalModules,
     alias: moduleAliases,
     banner: { js: bundling.banner },

@@ -1,0 +1,23 @@
+import { SourceMap } from "node:module";
+import type { FunctionNames } from "../../functions/shared/stack-names.ts";
+
+/** Declared functions and assigned arrow functions. Minification keeps the names of methods. */
+const definitions = [
+  /(?<start>)\b(?:async )?function[ *](?<name>[\w$]+)\(/dg,
+  /(?<![\w$.])(?<name>[\w$]+)=(?<start>)(?:async ?)?(?:[\w$]+|\([^()]*\))=>/dg,
+];
+
+/** Extracts the original name of each function of a minified bundle from its source map. */
+export function listFunctionNames(code: string, sourceMap: string): FunctionNames {
+  const map = new SourceMap(JSON.parse(sourceMap));
+  const names: Record<string, string> = {};
+  for (const [line, text] of code.split("\n").entries()) {
+    for (const { indices } of definitions.flatMap((pattern) => [...text.matchAll(pattern)])) {
+      const { name, start } = indices?.groups ?? {};
+      if (!name || !start) continue;
+      const origin = map.findOrigin(line + 1, name[0] + 1);
+      if ("name" in origin && origin.name) names[`${line + 1}:${start[0] + 1}`] = origin.name;
+    }
+  }
+  return names;
+}
