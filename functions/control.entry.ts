@@ -8,11 +8,8 @@ import { createBatchingRowReader } from "../aws/dynamodb/row-reader.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import { createDrainInvoker } from "../aws/lambda/drain.ts";
 import { createEventSourceMappings } from "../aws/lambda/mappings.ts";
-import {
-  createDynamoClients,
-  createLambdaClients,
-  remoteCallLimits,
-} from "../aws/shared/clients.ts";
+import { createDynamoClients, remoteCallLimits } from "../aws/shared/clients.ts";
+import { createLambdaClients } from "../aws/shared/management-clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
 import { createExternalSubscriptions } from "../aws/sns/discovery.ts";
 import { createQueueDepths } from "../aws/sqs/depths.ts";

@@ -12,13 +12,12 @@ import { createS3Cleanup } from "../aws/s3/objects.ts";
 import { createAddressResolver, parseQueueArn } from "../aws/shared/addresses.ts";
 import {
   createDynamoClients,
-  createLambdaClients,
   createSnsClients,
   createSqsClients,
-  createSsmClients,
   remoteCallLimits,
   throttledCallLimits,
 } from "../aws/shared/clients.ts";
+import { createLambdaClients, createSsmClients } from "../aws/shared/management-clients.ts";
 import type { Environment } from "../aws/shared/setup.ts";
 import { createExistingTopics } from "../aws/sns/existing-topics.ts";
 import { countQueueMessages, createQueueDepths } from "../aws/sqs/depths.ts";

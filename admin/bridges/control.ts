@@ -3,7 +3,7 @@ import {
   bridgeCommandLimits,
   sendBridgeCommand,
 } from "../../aws/bridge/commands.ts";
-import { createLambdaClients } from "../../aws/shared/clients.ts";
+import { createLambdaClients } from "../../aws/shared/management-clients.ts";
 import { PoolGroup, poolsOption } from "../../aws/shared/pool-group.ts";
 import type { AwsSetup } from "../../aws/shared/setup.ts";
 import {

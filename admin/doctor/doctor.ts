@@ -1,4 +1,4 @@
-import { createLambdaClients } from "../../aws/shared/clients.ts";
+import { createLambdaClients } from "../../aws/shared/management-clients.ts";
 import { checkInteger } from "../../client/internal.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkDeployedTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";

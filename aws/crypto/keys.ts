@@ -7,7 +7,6 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import { GetParameterCommand, type SSMClient } from "@aws-sdk/client-ssm";
 import type { PublicKey } from "../../core/message/hello.ts";
 import type { Hash, Signer, Verify } from "../../core/message/message.ts";
 import { signBatch, verifyBatchMember } from "./signatures.ts";
@@ -56,18 +55,6 @@ export function createVerifier(keys: readonly PublicKey[]): Verify {
     );
     return isValid ? "valid" : "invalid";
   };
-}
-
-/** Reads this broker's private key from its SecureString parameter. */
-export async function loadSigner(ssm: SSMClient, parameter: string): Promise<Signer> {
-  const { Parameter } = await ssm.send(
-    new GetParameterCommand({ Name: parameter, WithDecryption: true }),
-  );
-  if (!Parameter?.Value)
-    throw new Error(
-      `parameter ${parameter} holds no signing key: deploy the stack again to create one`,
-    );
-  return createSigner(Parameter.Value);
 }
 
 /** The key id (`kid`) is the first 16 hex digits of the public key's SHA-256 hash. */

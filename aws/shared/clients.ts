@@ -1,13 +1,11 @@
-import { IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
-import { LambdaClient } from "@aws-sdk/client-lambda";
 import { SNSClient } from "@aws-sdk/client-sns";
 import { SQSClient } from "@aws-sdk/client-sqs";
-import { SSMClient } from "@aws-sdk/client-ssm";
-import { STSClient } from "@aws-sdk/client-sts";
 import { createCallQueue } from "./call-queue.ts";
 import { type CallReport, reportError, reportOutput } from "./call-reports.ts";
 import { type ConnectionPool, createConnectionPool, toRequestHandler } from "./connection-pool.ts";
+import { http } from "./node-http.ts";
 import { type AwsService, type AwsSetup, explainAwsError } from "./setup.ts";
 
 /** The timeout, retry and concurrency limits of an SDK client. */
@@ -68,27 +66,6 @@ export function createDynamoClients(
   limits = localCallLimits,
 ): RegionalClients<DynamoDBClient> {
   return createRegionalClients(setup, "dynamodb", limits, (config) => new DynamoDBClient(config));
-}
-
-export function createSsmClients(
-  setup: AwsSetup,
-  limits = localCallLimits,
-): RegionalClients<SSMClient> {
-  return createRegionalClients(setup, "ssm", limits, (config) => new SSMClient(config));
-}
-
-export function createLambdaClients(
-  setup: AwsSetup,
-  limits = localCallLimits,
-): RegionalClients<LambdaClient> {
-  return createRegionalClients(setup, "lambda", limits, (config) => new LambdaClient(config));
-}
-
-export function createStsClients(
-  setup: AwsSetup,
-  limits = localCallLimits,
-): RegionalClients<STSClient> {
-  return createRegionalClients(setup, "sts", limits, (config) => new STSClient(config));
 }
 
 interface SdkClient {
@@ -221,7 +198,7 @@ function guardAttempts(stack: MiddlewareStack, pool: ConnectionPool, timeoutMs: 
       const deadline = performance.now() + timeoutMs;
       const result = await next(args);
       const { body } = result.response as { readonly body?: unknown };
-      if (body instanceof IncomingMessage && !body.complete)
+      if (body instanceof http.IncomingMessage && !body.complete)
         abortBodyAfter(body, deadline - performance.now());
       return result;
     },

@@ -1,6 +1,7 @@
-import { Agent as HttpAgent, type ProxyEnv } from "node:http";
+import type { Agent as HttpAgent, ProxyEnv } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import type { Socket } from "node:net";
+import { http } from "./node-http.ts";
 
 /** Node's default of 250 ms per address is less than the round trip between distant regions. */
 const addressTimeoutMs = 600;
@@ -27,7 +28,7 @@ export interface ConnectionPool {
  */
 export function createConnectionPool(proxyEnv?: ProxyEnv): ConnectionPool {
   const options = { keepAlive: true, autoSelectFamilyAttemptTimeout: addressTimeoutMs, proxyEnv };
-  const httpAgent = new HttpAgent(options);
+  const httpAgent = new http.Agent(options);
   const httpsAgent = new HttpsAgent(options);
   const agents = [httpAgent, httpsAgent];
   const idleSince = new WeakMap<Socket, number>();

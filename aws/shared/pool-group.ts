@@ -1,7 +1,8 @@
-import http, { type Agent, type AgentOptions } from "node:http";
+import type { Agent, AgentOptions } from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
 import { type ConnectionPool, createConnectionPool } from "./connection-pool.ts";
+import { http } from "./node-http.ts";
 
 /**
  * Through a proxy, connecting includes the tunnel and the TLS handshake. This is less than the

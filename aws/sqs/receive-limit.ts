@@ -1,12 +1,15 @@
 import { GetQueueAttributesCommand, type SQSClient } from "@aws-sdk/client-sqs";
 import * as z from "zod";
+import { onFirstUse } from "../../core/on-first-use.ts";
 
 /** SQS returns `maxReceiveCount` as a number or a string, depending on how it was set. */
-const redrivePolicySchema = z.object({
-  maxReceiveCount: z.coerce.number(),
-  deadLetterTargetArn: z.string().optional(),
-});
-type RedrivePolicy = z.output<typeof redrivePolicySchema>;
+const redrivePolicySchema = onFirstUse(() =>
+  z.object({
+    maxReceiveCount: z.coerce.number(),
+    deadLetterTargetArn: z.string().optional(),
+  }),
+);
+type RedrivePolicy = z.output<ReturnType<typeof redrivePolicySchema>>;
 
 /** Returns the `maxReceiveCount` of a queue's redrive policy, if it has one. */
 export async function readReceiveLimit(sqs: SQSClient, url: string): Promise<number | undefined> {
@@ -28,5 +31,5 @@ export function parseReceiveLimit(policy: string | undefined): number | undefine
 }
 
 function parseRedrivePolicy(policy: string | undefined): RedrivePolicy | undefined {
-  return policy ? redrivePolicySchema.safeParse(JSON.parse(policy)).data : undefined;
+  return policy ? redrivePolicySchema().safeParse(JSON.parse(policy)).data : undefined;
 }

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import type { SpanMqAdmin } from "../../admin/api.ts";
 import type { DestinationInfo } from "../../admin/types/destinations.ts";
 import type { DeadLetter } from "../../admin/types/messages.ts";

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { getRequestListener } from "@hono/node-server";
 import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
-import { z } from "zod";
+import * as z from "zod";
 import type { SpanMqAdmin } from "../../admin/api.ts";
 import { getErrorText } from "../../admin/shared/network.ts";
 import { SpanMqError } from "../../client/shared/errors.ts";

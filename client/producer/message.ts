@@ -255,7 +255,7 @@ function isEncodable(property: PropertyValue): boolean {
   if (property.type === "long") return typeof property.value === "string";
   if (property.type === "byte" || property.type === "short" || property.type === "int")
     return typeof property.value === "number";
-  return compactProperty.safeParse(encodeProperty(property)).success;
+  return compactProperty().safeParse(encodeProperty(property)).success;
 }
 
 function describeType(value: unknown): string {

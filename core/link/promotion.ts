@@ -1,28 +1,31 @@
 import * as z from "zod";
 import type { BrokerId } from "../ids.ts";
 import { idSchema } from "../message/wire/schema.ts";
+import { onFirstUse } from "../on-first-use.ts";
 
 /**
  * An operator's decision that `to` serves the protected queues of `from`. Each of the two
  * brokers stores the latest decision between them, whatever its direction.
  */
-export const promotionSchema = z.object({
-  from: idSchema<BrokerId>(),
-  to: idSchema<BrokerId>(),
-  /** Orders the decisions between two brokers. It is at least the time of the decision. */
-  epoch: z.int(),
-  /** `from` is healthy and moves its messages itself, so no copies are recovered. */
-  isPlanned: z.boolean().exactOptional(),
-  /** The decision ends a promotion, so both brokers deliver their own messages again. */
-  isEnded: z.boolean().exactOptional(),
-  /** Set at `to` while it recovers copies. New FIFO messages wait until then, at the latest. */
-  replayingUntil: z.int().exactOptional(),
-  /** When `from` stored the decision. `to` has this field once `from` has confirmed it. */
-  acknowledgedAt: z.int().exactOptional(),
-  /** Set at `from` once `to` has reported the end of its recovery. */
-  isReplayed: z.boolean().exactOptional(),
-});
-export interface Promotion extends Readonly<z.output<typeof promotionSchema>> {
+export const promotionSchema = onFirstUse(() =>
+  z.object({
+    from: idSchema<BrokerId>(),
+    to: idSchema<BrokerId>(),
+    /** Orders the decisions between two brokers. It is at least the time of the decision. */
+    epoch: z.int(),
+    /** `from` is healthy and moves its messages itself, so no copies are recovered. */
+    isPlanned: z.boolean().exactOptional(),
+    /** The decision ends a promotion, so both brokers deliver their own messages again. */
+    isEnded: z.boolean().exactOptional(),
+    /** Set at `to` while it recovers copies. New FIFO messages wait until then, at the latest. */
+    replayingUntil: z.int().exactOptional(),
+    /** When `from` stored the decision. `to` has this field once `from` has confirmed it. */
+    acknowledgedAt: z.int().exactOptional(),
+    /** Set at `from` once `to` has reported the end of its recovery. */
+    isReplayed: z.boolean().exactOptional(),
+  }),
+);
+export interface Promotion extends Readonly<z.output<ReturnType<typeof promotionSchema>>> {
   /** Each broker keeps its own. Events do not carry it. */
   readonly progress?: PromotionProgress;
 }

@@ -1,5 +1,6 @@
 import * as z from "zod";
 import type { Destination } from "../destination/destination.ts";
+import { onFirstUse } from "../on-first-use.ts";
 import type { Message, NativeAttributes, PropertyValue, WireMessage } from "./message.ts";
 import {
   deadLetterAttribute,
@@ -54,18 +55,20 @@ export interface ConsumerReport {
   readonly stay?: string | undefined;
 }
 
-const reasonSchema = z.object({
-  reason: z.string(),
-  why: z.string().optional(),
-  failure: z.string().optional(),
-  unrecoverable: z.boolean().optional(),
-  destination: z.string(),
-  subscription: z.string().optional(),
-  consumer: z.string().optional(),
-  originalId: z.string().optional(),
-  stay: z.string().max(64).optional().catch(undefined),
-  attributes: recordSchema(z.object({ type: z.string(), value: z.string() })).optional(),
-});
+const reasonSchema = onFirstUse(() =>
+  z.object({
+    reason: z.string(),
+    why: z.string().optional(),
+    failure: z.string().optional(),
+    unrecoverable: z.boolean().optional(),
+    destination: z.string(),
+    subscription: z.string().optional(),
+    consumer: z.string().optional(),
+    originalId: z.string().optional(),
+    stay: z.string().max(64).optional().catch(undefined),
+    attributes: recordSchema(z.object({ type: z.string(), value: z.string() })).optional(),
+  }),
+);
 
 /** ActiveMQ's property for the reason why a message was dead-lettered. */
 export const failureCauseProperty = "dlqDeliveryFailureCause";
@@ -153,9 +156,9 @@ export function readConsumerReturn(
 
 export function readReason(
   attributes: NativeAttributes,
-): z.output<typeof reasonSchema> | undefined {
+): z.output<ReturnType<typeof reasonSchema>> | undefined {
   const text = readTextAttribute(attributes, deadLetterAttribute);
-  return text === undefined ? undefined : reasonSchema.safeParse(parseJsonAttribute(text)).data;
+  return text === undefined ? undefined : reasonSchema().safeParse(parseJsonAttribute(text)).data;
 }
 
 /** Adds back the attributes that gave their slot to a dead letter's reason. */

@@ -136,7 +136,7 @@ const connectionState: z.ZodType<ConnectionState> = z.object({
     .optional()
     .catch(undefined),
 });
-const hello: z.ZodType<Hello> = helloSchema;
+const hello: z.ZodType<Hello> = helloSchema();
 const fifoRoute: z.ZodType<FifoRoute> = z.union([
   z.strictObject({ to: z.literal("queue") }),
   z.strictObject({ to: z.literal("private"), queue: nonEmptyString }),
@@ -188,7 +188,7 @@ export const wireEventSchema = z.discriminatedUnion("event", [
   /** Stop that subscription from collecting, and keep its messages. */
   event("detach", { durable, madeAt: nonNegativeInt }),
   /** Create a subscription without a subscriber. With `isDetached`, it collects no messages. */
-  event("create-durable", { definition: definitionSchema, isDetached: flag }),
+  event("create-durable", { definition: definitionSchema(), isDetached: flag }),
   /** A peer's demand has changed and should be read again. */
   event("hint", { from: broker, destination: destinationKey, version: nonNegativeInt }),
   /** Dispatch received a peer's probe. */
@@ -275,7 +275,7 @@ export const wireEventSchema = z.discriminatedUnion("event", [
   /** The broker that owns the link acknowledges that this version of our demand is in effect. */
   event("effective", { link, destination: destinationKey, version: nonNegativeInt }),
   /** A decision between a primary and its standby. `sender` is set if one tells the other. */
-  event("promotion", { promotion: promotionSchema, sender: broker.exactOptional() }),
+  event("promotion", { promotion: promotionSchema(), sender: broker.exactOptional() }),
   /** Tell the peer of the latest promotion, unless it has confirmed it. */
   event("announce-promotion", { peer: broker }),
   /** Start the drains that the latest promotion with this peer needs. */
@@ -283,7 +283,7 @@ export const wireEventSchema = z.discriminatedUnion("event", [
   /** A peer reports its side of a home move. `epoch` is that of its stored promotion, or 0. */
   event("home-move", {
     move: z.object({
-      decision: promotionSchema,
+      decision: promotionSchema(),
       from: broker,
       to: broker,
       stage: z.enum(["sending", "arriving", "consuming"]),

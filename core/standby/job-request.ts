@@ -33,7 +33,7 @@ export const jobRequestSchema = z.discriminatedUnion("job", [
     /** Another destination that receives the messages instead. */
     to: idSchema<DestinationKey>().exactOptional(),
     /** The standby's durable subscription that alone receives them. */
-    subscription: definitionSchema.shape.durable.exactOptional(),
+    subscription: definitionSchema().shape.durable.exactOptional(),
   }),
 ]);
 export type JobRequest = Readonly<z.output<typeof jobRequestSchema>>;

@@ -14,6 +14,7 @@ import { parseHeader } from "../message/wire/header.ts";
 import { idSchema, recordSchema } from "../message/wire/schema.ts";
 import type { SignedHeader } from "../message/wire/signature.ts";
 import { countUtf8Bytes, parseJson, toXmlSafeJson } from "../message/wire/text.ts";
+import { onFirstUse } from "../on-first-use.ts";
 import type { Copy, JournalEntry, JournalWriter } from "./entries.ts";
 import { listingSchema } from "./subscriptions.ts";
 
@@ -27,27 +28,29 @@ const maxRecordBytes = 1_024 * 1_024 - 256;
 /** SQS bills each 64 KB as a request, so larger records would save nothing. */
 const preferredRecordBytes = 63 * 1_024;
 
-const lineSchema = z.discriminatedUnion("kind", [
-  z.object({
-    kind: z.literal("copy"),
-    at: z.int(),
-    attributes: recordSchema(z.object({ type: z.string(), value: z.string() })),
-    fairGroup: z.string().exactOptional(),
-    isParked: z.literal(true).exactOptional(),
-    isRepeat: z.literal(true).exactOptional(),
-    /** The length of the body that follows, in UTF-16 code units. */
-    length: z.int().min(0),
-  }),
-  z.object({
-    kind: z.literal("receipt"),
-    at: z.int(),
-    destination: idSchema<DestinationKey>(),
-    by: z.enum(["consumer", "broker"]),
-    stays: z.array(z.string().max(64)),
-    subscriptions: listingSchema.exactOptional(),
-  }),
-]);
-type CopyLine = Extract<z.output<typeof lineSchema>, { kind: "copy" }>;
+const lineSchema = onFirstUse(() =>
+  z.discriminatedUnion("kind", [
+    z.object({
+      kind: z.literal("copy"),
+      at: z.int(),
+      attributes: recordSchema(z.object({ type: z.string(), value: z.string() })),
+      fairGroup: z.string().exactOptional(),
+      isParked: z.literal(true).exactOptional(),
+      isRepeat: z.literal(true).exactOptional(),
+      /** The length of the body that follows, in UTF-16 code units. */
+      length: z.int().min(0),
+    }),
+    z.object({
+      kind: z.literal("receipt"),
+      at: z.int(),
+      destination: idSchema<DestinationKey>(),
+      by: z.enum(["consumer", "broker"]),
+      stays: z.array(z.string().max(64)),
+      subscriptions: listingSchema().exactOptional(),
+    }),
+  ]),
+);
+type CopyLine = Extract<z.output<ReturnType<typeof lineSchema>>, { kind: "copy" }>;
 
 export interface JournalRecord {
   readonly body: string;
@@ -86,7 +89,7 @@ export function decodeRecord(text: string, writer: JournalWriter): JournalEntry[
   for (let start = 0; start < text.length; ) {
     const lineEnd = text.indexOf("\n", start);
     if (lineEnd === -1) return undefined;
-    const line = lineSchema.safeParse(parseJson(text.slice(start, lineEnd))).data;
+    const line = lineSchema().safeParse(parseJson(text.slice(start, lineEnd))).data;
     if (!line) return undefined;
     start = lineEnd + 1 + (line.kind === "copy" ? line.length : 0);
     if (start > text.length) return undefined;

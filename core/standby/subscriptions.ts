@@ -3,36 +3,43 @@ import type { DestinationKey } from "../destination/destination.ts";
 import { getDurableId } from "../destination/durable-queue.ts";
 import type { Hash } from "../message/message.ts";
 import { idSchema } from "../message/wire/schema.ts";
+import { onFirstUse } from "../on-first-use.ts";
 import type { DurableConsumer } from "../presence/durable.ts";
 import { getStayTimestamp, type StayName } from "./stay.ts";
 
 /** What another broker needs to create the same durable subscription. */
-export const definitionSchema = z.object({
-  durable: z.object({ clientID: z.string(), subscriptionName: z.string() }),
-  destination: idSchema<DestinationKey>(),
-  selector: z.string().exactOptional(),
-  noLocal: z.boolean().exactOptional(),
-  shared: z.literal(true).exactOptional(),
-  /** The gateway user that it belongs to. */
-  owner: z.string().exactOptional(),
-});
-export type SubscriptionDefinition = Readonly<z.output<typeof definitionSchema>>;
+export const definitionSchema = onFirstUse(() =>
+  z.object({
+    durable: z.object({ clientID: z.string(), subscriptionName: z.string() }),
+    destination: idSchema<DestinationKey>(),
+    selector: z.string().exactOptional(),
+    noLocal: z.boolean().exactOptional(),
+    shared: z.literal(true).exactOptional(),
+    /** The gateway user that it belongs to. */
+    owner: z.string().exactOptional(),
+  }),
+);
+export type SubscriptionDefinition = Readonly<z.output<ReturnType<typeof definitionSchema>>>;
 
-const listedSchema = definitionSchema.extend({
-  /** It gets no copy from before this time. A declared subscription has 0. */
-  madeAt: z.int(),
-  /** Since when its subscribers send receipts. Absent if the latest one does not. */
-  receiptsSince: z.int().exactOptional(),
-  /** The broker cannot know its subscribers, so only their receipts show that they send any. */
-  isDeclared: z.literal(true).exactOptional(),
-  /** Why a promotion cannot recover it. */
-  problem: z.string().exactOptional(),
-});
-export type ListedSubscription = Readonly<z.output<typeof listedSchema>>;
+const listedSchema = onFirstUse(() =>
+  definitionSchema().extend({
+    /** It gets no copy from before this time. A declared subscription has 0. */
+    madeAt: z.int(),
+    /** Since when its subscribers send receipts. Absent if the latest one does not. */
+    receiptsSince: z.int().exactOptional(),
+    /** The broker cannot know its subscribers, so only their receipts show that they send any. */
+    isDeclared: z.literal(true).exactOptional(),
+    /** Why a promotion cannot recover it. */
+    problem: z.string().exactOptional(),
+  }),
+);
+export type ListedSubscription = Readonly<z.output<ReturnType<typeof listedSchema>>>;
 
 /** A part of the list of a primary's durable subscriptions. The whole list has `total` items. */
-export const listingSchema = z.object({ total: z.int(), items: z.array(listedSchema) });
-export type SubscriptionListing = Readonly<z.output<typeof listingSchema>>;
+export const listingSchema = onFirstUse(() =>
+  z.object({ total: z.int(), items: z.array(listedSchema()) }),
+);
+export type SubscriptionListing = Readonly<z.output<ReturnType<typeof listingSchema>>>;
 
 /** A primary's subscriptions, as its standby knows them. */
 export interface KnownSubscriptions {

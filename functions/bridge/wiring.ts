@@ -9,7 +9,8 @@ import {
 import { createRoleCredentials } from "../../aws/bridge/role.ts";
 import { createBridgeSender, withExternalTarget } from "../../aws/bridge/sender.ts";
 import { createBridgeStore } from "../../aws/bridge/store.ts";
-import { createVerifier, loadSigner, sha256 } from "../../aws/crypto/keys.ts";
+import { createVerifier, sha256 } from "../../aws/crypto/keys.ts";
+import { loadSigner } from "../../aws/crypto/load-signer.ts";
 import { createBatchingDynamoAudit, createDynamoAudit } from "../../aws/dynamodb/audit.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import { createEventSourceSwitch } from "../../aws/lambda/event-source.ts";
@@ -17,12 +18,14 @@ import { createViewCache } from "../../aws/memory/view-cache.ts";
 import { type Endpoint, parseEndpointArn, parseQueueArn } from "../../aws/shared/addresses.ts";
 import {
   createDynamoClients,
-  createLambdaClients,
   createSnsClients,
   createSqsClients,
+} from "../../aws/shared/clients.ts";
+import {
+  createLambdaClients,
   createSsmClients,
   createStsClients,
-} from "../../aws/shared/clients.ts";
+} from "../../aws/shared/management-clients.ts";
 import { createRedeliveryScheduler } from "../../aws/sqs/visibility.ts";
 import { bridgeEncoding } from "../../core/broker/header-encoding.ts";
 import { toDestination } from "../../core/destination/destination.ts";

@@ -1,4 +1,5 @@
-import { createVerifier, loadSigner, sha256 } from "../../aws/crypto/keys.ts";
+import { createVerifier, sha256 } from "../../aws/crypto/keys.ts";
+import { loadSigner } from "../../aws/crypto/load-signer.ts";
 import { createShardedCounters } from "../../aws/dynamodb/sharded-counters.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import { createViewCache } from "../../aws/memory/view-cache.ts";
@@ -7,9 +8,9 @@ import {
   createDynamoClients,
   createSnsClients,
   createSqsClients,
-  createSsmClients,
   localCallLimits,
 } from "../../aws/shared/clients.ts";
+import { createSsmClients } from "../../aws/shared/management-clients.ts";
 import { createSnsSubscriptions } from "../../aws/sns/subscriptions.ts";
 import { createEventSender } from "../../aws/sqs/events.ts";
 import type { BrokerIdentity } from "../../core/broker/identity.ts";

@@ -2,6 +2,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { basename, join, posix, resolve } from "node:path";
 import { type BuildOptions, build, type Plugin, transform } from "esbuild";
 import manifest from "../../package.json" with { type: "json" };
+import { mergeClientChunks } from "./client-chunks.ts";
 import {
   commandEntry,
   commonJsFolder,
@@ -24,10 +25,10 @@ const options = {
   format: "esm",
   platform: "node",
   target: nodeTarget,
-  external: externalPackages,
+  // zod would load about 100 files. It is still installed, because the declarations refer to it.
+  external: externalPackages.filter((name) => name !== "zod"),
   // The CommonJS build of a bundled package would `require` external ones, which ES modules cannot.
   mainFields: ["module", "main"],
-  plugins: [redirectEmulators()],
   metafile: true,
   write: false,
   logLevel: "warning",
@@ -35,12 +36,18 @@ const options = {
 
 /** Compiles the library as ES modules and as CommonJS, and the command as an ES module. */
 export async function buildLibrary(): Promise<void> {
-  await Promise.all([buildEsm(), buildCommonJs()]);
+  const plugins = [redirectEmulators(), await mergeClientChunks()];
+  await Promise.all([buildEsm(plugins), buildCommonJs(plugins)]);
 }
 
-async function buildEsm(): Promise<void> {
+async function buildEsm(plugins: Plugin[]): Promise<void> {
   const entryPoints = { ...libraryEntries, spanmq: commandEntry };
-  const { outputFiles, metafile } = await build({ ...options, entryPoints, outdir: esmFolder });
+  const { outputFiles, metafile } = await build({
+    ...options,
+    plugins,
+    entryPoints,
+    outdir: esmFolder,
+  });
   await mkdir(esmFolder, { recursive: true });
   for (const { path, text } of outputFiles) {
     if (basename(path) === basename(manifest.bin.spanmq)) await writeExecutable(path, text);
@@ -56,9 +63,10 @@ function writeExecutable(path: string, code: string): Promise<void> {
 }
 
 /** esbuild splits only ES modules into chunks, so this converts the chunks afterwards. */
-async function buildCommonJs(): Promise<void> {
+async function buildCommonJs(plugins: Plugin[]): Promise<void> {
   const { outputFiles, metafile } = await build({
     ...options,
+    plugins,
     entryPoints: libraryEntries,
     outdir: commonJsFolder,
   });
@@ -93,7 +101,7 @@ function redirectEmulators(): Plugin {
   return {
     name: "redirect-emulators",
     setup(plugin) {
-      plugin.onResolve({ filter: /\.ts$/ }, ({ resolveDir, path }) =>
+      plugin.onResolve({ filter: /emulators\.ts$/ }, ({ resolveDir, path }) =>
         resolve(resolveDir, path) === resolve(emulatorEntry) ? bundle : undefined,
       );
     },

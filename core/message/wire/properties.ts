@@ -1,22 +1,25 @@
 import * as z from "zod";
+import { onFirstUse } from "../../on-first-use.ts";
 import type { PropertyValue } from "../message.ts";
 
 const tagsByType = { byte: "b", short: "s", int: "i", float: "f", double: "d", long: "l" } as const;
-const numberText = z.string().regex(/^(NaN|-?Infinity|-0)$/);
+const numberText = onFirstUse(() => z.string().regex(/^(NaN|-?Infinity|-0)$/));
 
 /**
  * A JMS property in the header's JSON. Strings, booleans and null are stored directly. A number is
  * `[type tag, value]`, where the value is a string for longs, -0, NaN and infinities.
  */
-export const compactProperty = z.union([
-  z.string(),
-  z.boolean(),
-  z.null(),
-  z.tuple([z.enum(["b", "s", "i"]), z.int()]),
-  z.tuple([z.enum(["f", "d"]), z.union([z.number(), numberText])]),
-  z.tuple([z.literal("l"), z.string().regex(/^-?\d+$/)]),
-]);
-export type CompactProperty = z.infer<typeof compactProperty>;
+export const compactProperty = onFirstUse(() =>
+  z.union([
+    z.string(),
+    z.boolean(),
+    z.null(),
+    z.tuple([z.enum(["b", "s", "i"]), z.int()]),
+    z.tuple([z.enum(["f", "d"]), z.union([z.number(), numberText()])]),
+    z.tuple([z.literal("l"), z.string().regex(/^-?\d+$/)]),
+  ]),
+);
+export type CompactProperty = z.infer<ReturnType<typeof compactProperty>>;
 
 const typesByTag = { b: "byte", s: "short", i: "int", f: "float", d: "double" } as const;
 

@@ -6,9 +6,9 @@ import {
   createVerifier,
   derivePublicKey,
   generateSigningKey,
-  loadSigner,
   sha256,
 } from "../../../aws/crypto/keys.ts";
+import { loadSigner } from "../../../aws/crypto/load-signer.ts";
 import type { Signer } from "../../../core/message/message.ts";
 import { stubClient } from "../../support/stub.ts";
 

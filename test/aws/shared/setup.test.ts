@@ -1,12 +1,11 @@
 import { describe, expect, test } from "vitest";
 import {
   createDynamoClients,
-  createLambdaClients,
   createSnsClients,
   createSqsClients,
-  createSsmClients,
   remoteCallLimits,
 } from "../../../aws/shared/clients.ts";
+import { createLambdaClients, createSsmClients } from "../../../aws/shared/management-clients.ts";
 import { AwsSetupError, explainAwsError, readAwsSetup } from "../../../aws/shared/setup.ts";
 
 const local = {
