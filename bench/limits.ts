@@ -25,6 +25,11 @@ export const limits = {
   directLinkDollars: { goal: 1.5, floor: 1.5 },
   auditedLinkDollars: { goal: 2.15, floor: 2.15 },
   unauditedLinkDollars: { goal: 1, floor: 1 },
+  /** Messages per call with `lingerMs`, and their price relative to that of batched sends. */
+  lingerBatchSize: { goal: 8, floor: 8 },
+  lingerPriceRatio: { goal: 1.15, floor: 1.15 },
+  /** CPU to import, connect and send once, relative to the SQS SDK alone. */
+  coldStartRatio: { goal: 1.75, floor: 1.75 },
   /** US dollars that an `async` standby adds to a million messages, at 100 a second. */
   standbySinglyDollars: { goal: 1.2, floor: 1.2 },
   standbyBatchedDollars: { goal: 0.3, floor: 0.3 },

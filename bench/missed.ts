@@ -95,6 +95,8 @@ function listFigures(results: BenchResults): Measure[] {
   return [
     results.model,
     results.standby?.figures,
+    results.linger,
+    results.startup,
     results.gateway,
     results.subscribers,
     results.large,

@@ -10,6 +10,8 @@ export const parts = [
   "cpu",
   "throughput",
   "client",
+  "linger",
+  "startup",
   "gateway",
   "subscribers",
   "large",
@@ -41,6 +43,8 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   cpu         CPU of dispatch alone, with stub ports
   throughput  messages a second across the embedded link and JMS bridge, beside a bare loop of the SDK
   client      the client's send and consume, beside an SDK loop and sqs-consumer
+  linger      batch size and price of independent sends with lingerMs (ignores --messages)
+  startup     CPU to import, connect and send once, beside the SQS SDK (ignores --messages)
   gateway     the AMQP gateway beside the client, its AWS calls and its memory
   subscribers time to subscribe through the gateway, and to resume (ignores --messages)
   large       the client's peak memory while it sends 100 MB (ignores --messages)

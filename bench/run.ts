@@ -5,6 +5,7 @@ import type { ClientComparison } from "./client/comparison.ts";
 import { measureClient } from "./client/measure-client.ts";
 import { type ControlCalls, countControl } from "./control/count-control.ts";
 import { type LinkCost, measureCost } from "./cost/measure-cost.ts";
+import { measureLinger } from "./cost/measure-linger.ts";
 import { measureCpu, type SourceCpu } from "./cpu/measure-cpu.ts";
 import { measureGateway } from "./gateway/measure-gateway.ts";
 import { measureReplies } from "./gateway/measure-replies.ts";
@@ -18,6 +19,7 @@ import type { Options } from "./options.ts";
 import { measureOutage, type Outage } from "./outage/measure-outage.ts";
 import { measureNames, measureSelectors, type Rate } from "./rates/measure-rates.ts";
 import { measureStandby, type StandbyResults } from "./standby/measure-standby.ts";
+import { measureStartup } from "./startup/measure-startup.ts";
 import { measureThroughput, type Throughput } from "./throughput/measure-throughput.ts";
 
 /** The results of a run. Parts that were not selected are absent. */
@@ -31,6 +33,8 @@ export interface BenchResults {
   readonly cpu?: readonly SourceCpu[];
   readonly throughput?: readonly Throughput[];
   readonly client?: readonly ClientComparison[];
+  readonly linger?: readonly Figure[];
+  readonly startup?: readonly Figure[];
   readonly gateway?: readonly Figure[];
   readonly subscribers?: readonly Figure[];
   readonly large?: readonly Figure[];
@@ -59,11 +63,13 @@ export async function run(
     ...(only.includes("cpu") && { cpu: await measureCpu(messages, log) }),
     ...(await measureOnEmulators({ messages, only }, log)),
     ...(only.includes("client") && { client: await measureClient(messages, log) }),
+    ...(only.includes("startup") && { startup: await measureStartup(log) }),
     ...(only.includes("gateway") && { gateway: await measureGateway(messages, log) }),
     ...(only.includes("subscribers") && { subscribers: await measureSubscribers(log) }),
     ...(only.includes("large") && { large: await measureLarge(log) }),
     ...(only.includes("replies") && { replies: await measureReplies(log) }),
     ...(only.includes("cost") && { cost: await measureCost(log) }),
+    ...(only.includes("linger") && { linger: await measureLinger(log) }),
     ...(only.includes("outage") && { outage: await measureOutage(messages, log) }),
     ...(only.includes("model") && { model: await measureModel(log) }),
     ...(only.includes("standby") && { standby: await measureStandby(log) }),

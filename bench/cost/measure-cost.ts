@@ -5,7 +5,7 @@ import type { Limit } from "../limits.ts";
 import { median } from "../median.ts";
 import type { Call } from "../model/aws/call.ts";
 import type { ModelCloud } from "../model/aws/cloud.ts";
-import { runOnModelNetwork } from "../model/network.ts";
+import { runOnModelNetwork, us } from "../model/network.ts";
 import { getP99 } from "../model/traffic.ts";
 import { sleep } from "../model/virtual-time.ts";
 import { body, withConnection } from "../standby/network.ts";
@@ -22,6 +22,10 @@ export interface LinkCost {
   readonly latencyMs: { readonly median: number; readonly p99: number };
 }
 
+interface MeasuredCost extends LinkCost {
+  readonly ingressSendsPerMessage: number;
+}
+
 /** Dispatch caches routes for a second. */
 const slowSendsPerSecond = 0.9;
 const tickIntervalMs = 60_000;
@@ -34,17 +38,21 @@ const tailMs = 4_000;
 
 export async function measureCost(log: (line: string) => void): Promise<readonly LinkCost[]> {
   const costs: LinkCost[] = [];
-  for (const variant of variants) {
-    log(`modelling the cost of a million messages: ${variant.name}`);
-    const configuration = defineNetwork(variant);
-    const cost = await captureOutput(configuration, (output) =>
-      runOnModelNetwork(({ cloud }) => measureVariant(cloud, variant, configuration, output), {
-        configuration,
-      }),
-    );
-    costs.push(cost);
-  }
+  for (const variant of variants) costs.push(await measureLinkCost(variant, log));
   return costs;
+}
+
+export function measureLinkCost(
+  variant: Variant,
+  log: (line: string) => void,
+): Promise<MeasuredCost> {
+  log(`modelling the cost of a million messages: ${variant.name}`);
+  const configuration = defineNetwork(variant);
+  return captureOutput(configuration, (output) =>
+    runOnModelNetwork(({ cloud }) => measureVariant(cloud, variant, configuration, output), {
+      configuration,
+    }),
+  );
 }
 
 /** The handlers run in this process, so they read its variables and log to its streams. */
@@ -78,14 +86,14 @@ async function measureVariant(
   variant: Variant,
   { deployment }: NetworkInput,
   output: string[],
-): Promise<LinkCost> {
-  const { name, atMost } = variant;
+): Promise<MeasuredCost> {
+  const { name, atMost, lingerMs = 0 } = variant;
   const calls = recordCalls(cloud);
   // The long polls that began before the recording end meanwhile.
   await sleep(tickIntervalMs - (Date.now() % tickIntervalMs) + afterTickMs);
   const received: { readonly id: string; readonly at: number }[] = [];
 
-  async function measure(producer: Connection): Promise<LinkCost> {
+  async function measure(producer: Connection): Promise<MeasuredCost> {
     await sendSteadily(producer, variant, warmUpSeconds);
     calls.length = 0;
     cloud.meter.take();
@@ -102,6 +110,7 @@ async function measureVariant(
     return {
       name,
       items,
+      ingressSendsPerMessage: calls.filter(isIngressSend).length / messages,
       dollars: sum(Object.values(items)),
       ...(atMost !== undefined && { atMost }),
       latencyMs: { median: median(latencies), p99: getP99(latencies) },
@@ -111,8 +120,13 @@ async function measureVariant(
   return withConnection(cloud, "eu", async (consumer) => {
     await consumer.consume(queue, ({ id }) => void received.push({ id, at: Date.now() }));
     await consumer.ready();
-    return withConnection(cloud, "us", measure);
+    return withConnection(cloud, "us", measure, { lingerMs });
   });
+}
+
+function isIngressSend({ action, input }: Call): boolean {
+  const { QueueUrl } = input as { readonly QueueUrl?: string };
+  return action.startsWith("SendMessage") && QueueUrl === us.queueUrl(us.ingressQueue);
 }
 
 /** Leaves out empty polls and the fault monitor's reads, which grow with time, not with traffic. */
@@ -132,14 +146,15 @@ function recordCalls(cloud: ModelCloud): Call[] {
 /** Returns the time of each send by message id, once the last message has had time to arrive. */
 async function sendSteadily(
   producer: Connection,
-  { batchSize, sendsPerSecond = slowSendsPerSecond }: Variant,
+  { batchSize, sendsPerSecond = slowSendsPerSecond, hasRandomGaps }: Variant,
   seconds: number,
 ): Promise<ReadonlyMap<string, number>> {
   const sendOne = async (at: number) => [await producer.send(queue, body), at] as const;
   const sends: ReturnType<typeof sendOne>[] = [];
   for (let round = 0; round < sendsPerSecond * seconds; round += 1) {
     sends.push(...Array.from({ length: batchSize }, () => sendOne(Date.now())));
-    await sleep(Math.round(1_000 / sendsPerSecond));
+    const gap = hasRandomGaps ? -Math.log(1 - Math.random()) : 1;
+    await sleep(Math.round((gap * 1_000) / sendsPerSecond));
   }
   await sleep(tailMs);
   return new Map(await Promise.all(sends));

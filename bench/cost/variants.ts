@@ -14,6 +14,9 @@ export interface Variant {
   readonly batchSize: number;
   /** @default so few that no cache is warm and no two sends share an invocation */
   readonly sendsPerSecond?: number;
+  /** Spaces the sends as independent callers would, in a Poisson process. */
+  readonly hasRandomGaps?: boolean;
+  readonly lingerMs?: number;
   readonly deployment?: DeploymentSettings;
   /** Further keys for both brokers' destination policies. */
   readonly policy?: Partial<Policy>;

@@ -4,7 +4,16 @@ import type { Limit } from "../limits.ts";
 export interface Figure {
   readonly what: string;
   readonly value: number;
-  readonly unit: "messages/s" | "ms" | "s" | "calls" | "%" | "round trips" | "times" | "MB";
+  readonly unit:
+    | "messages"
+    | "messages/s"
+    | "ms"
+    | "s"
+    | "calls"
+    | "%"
+    | "round trips"
+    | "times"
+    | "MB";
   readonly atLeast?: Limit | number;
   readonly atMost?: Limit | number;
 }

@@ -56,9 +56,10 @@ export function withConnection<T>(
   cloud: ModelCloud,
   broker: Broker,
   use: (connection: Connection) => Promise<T>,
+  options: Partial<ConnectOptions> = {},
 ): Promise<T> {
   return cloud.callerRegion.run(addresses[broker].location.region, async () => {
-    const connection = await connect(await getClientOptions(cloud, broker));
+    const connection = await connect({ ...(await getClientOptions(cloud, broker)), ...options });
     try {
       return await use(connection);
     } finally {

@@ -1,0 +1,62 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { CreateQueueCommand } from "@aws-sdk/client-sqs";
+import type { Environment } from "../../aws/shared/setup.ts";
+import { clientsFor, destroyClients } from "../../local/endpoints.ts";
+import { startNetwork } from "../../local/network.ts";
+import { buildLibrary } from "../../scripts/package/library.ts";
+import { limits } from "../limits.ts";
+import { median } from "../median.ts";
+import type { Figure } from "../model/figures.ts";
+
+const region = "us-east-1";
+const rounds = 11;
+
+/** Measures the CPU time of new processes that send one message, with SpanMQ and with the SDK. */
+export async function measureStartup(log: (line: string) => void): Promise<Figure[]> {
+  log("building the library, and measuring cold starts");
+  await buildLibrary();
+  const brokers = { a: { region, queues: ["orders"] } };
+  const network = await startNetwork({ network: "bench", brokers });
+  const clients = clientsFor(network.endpoints, region);
+  try {
+    const { QueueUrl } = await clients.sqs.send(new CreateQueueCommand({ QueueName: "plain" }));
+    return await compareStarts({ ...network.environmentFor(region), QUEUE_URL: QueueUrl });
+  } finally {
+    destroyClients(clients);
+    await network.stop();
+  }
+}
+
+async function compareStarts(env: Environment): Promise<Figure[]> {
+  const sdkMs: number[] = [];
+  const clientMs: number[] = [];
+  for (let round = 0; round < rounds; round += 1) {
+    sdkMs.push(await measureCpuMs("sdk.mjs", env));
+    clientMs.push(await measureCpuMs("client.mjs", env));
+  }
+  return [
+    { what: "SQS SDK: CPU to import and send once", value: median(sdkMs), unit: "ms" },
+    { what: "client: CPU to import, connect and send once", value: median(clientMs), unit: "ms" },
+    {
+      what: "the client's cold start, relative to the SQS SDK's",
+      value: median(clientMs) / median(sdkMs),
+      unit: "times",
+      atMost: limits.coldStartRatio,
+    },
+  ];
+}
+
+/** The program reaches `dist` through `exports`, as in an install. It has no compile cache. */
+async function measureCpuMs(program: string, env: Environment): Promise<number> {
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [join(import.meta.dirname, program)],
+    {
+      env: { ...env, AWS_EC2_METADATA_DISABLED: "true" },
+    },
+  );
+  const { user, system }: NodeJS.CpuUsage = JSON.parse(stdout);
+  return (user + system) / 1_000;
+}
