@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Project } from "./support/project.ts";
-import { createRelease, type Release } from "./support/release.ts";
+import { commitRelease, createRelease, type Release } from "./support/release.ts";
 
-/** The first version of each later Node that `engines` allows. package.extended.test.ts covers Node 20. */
+/** The first version of each later Node that `engines` allows. CI covers Node 20. */
 const nodeVersions = ["21.7.0", "22.0.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
 
 const loadEntryPoints = `
@@ -38,7 +38,7 @@ async function expectWorkingPackage(project: Project): Promise<void> {
 
 test("npm builds the package when it installs from a git URL", async () => {
   const project = createProject("git");
-  await project.install(release.gitUrl);
+  await project.install(await commitRelease(release));
   await expectWorkingPackage(project);
 });
 
