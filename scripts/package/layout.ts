@@ -1,7 +1,7 @@
 import manifest from "../../package.json" with { type: "json" };
 
 /** The source of each module that `exports` in package.json names. */
-export const libraryEntries = {
+export const libraryEntries: Readonly<Record<string, string> & { client: string }> = {
   client: "client/index.ts",
   admin: "admin/index.ts",
   bridge: "bridge/index.ts",
@@ -11,7 +11,7 @@ export const libraryEntries = {
   testing: "local/index.ts",
   "local-network": "local/network.ts",
   "local-runtime": "local/runtime.ts",
-} as const;
+};
 
 /** The source of the command that `bin` in package.json names. */
 export const commandEntry = "cli/spanmq.entry.ts";
