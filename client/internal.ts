@@ -5,7 +5,7 @@ export { connect } from "./connect.ts";
 export { createConnection } from "./connection.ts";
 export { closeAbandonedConnection } from "./consumer/abandoned.ts";
 export { browseQueue } from "./consumer/browse.ts";
-export { listSources } from "./consumer/consumer.ts";
+export { decodeRecord, listSources } from "./consumer/consumer.ts";
 export { removeDurable, toDurableKey, toSubscriptionKey } from "./consumer/durable.ts";
 export { type FlowControl, flowControlOption } from "./consumer/flow-control.ts";
 export { InFlightMessage } from "./consumer/in-flight.ts";

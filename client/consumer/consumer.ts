@@ -242,7 +242,7 @@ export function listSources(
 /** Returns the decoded message, or reports that the record is unreadable. */
 export function decodeRecord(
   context: ConnectionContext,
-  { name, destination }: Source,
+  { name, destination }: Partial<Source> & Pick<Source, "name">,
   record: TransportRecord,
 ): Message | undefined {
   const { config, addresses, verify, bridgeOwners, onProblem } = context;

@@ -3,36 +3,39 @@ import {
   type ConsumerRegistry,
   createSharedController,
   type Delivery,
+  decodeRecord,
   deliverRelayed,
   sleep,
   TaskSet,
 } from "../../../client/internal.ts";
+import type { Message, TransportRecord } from "../../../core/message/message.ts";
 import type { Budget } from "../../budget.ts";
+import { describeError } from "../errors.ts";
+import { Overflow } from "./overflow.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 
 const maxMessages = 10_000;
 const maxBytes = 32 * 1_024 * 1_024;
-/** Shares of those limits. A subscriber that takes only a message now and then stays full. */
+/** A share of those limits. */
 const behindLoad = 0.2;
-const resumeLoad = 0.9;
 
 interface BacklogOptions {
   readonly context: ConnectionContext;
   readonly registry: ConsumerRegistry;
   readonly prefetcher: Prefetcher;
-  /** While it is spent, a backlog with any message is full. */
+  /** While it is spent, a backlog keeps in memory only what its subscriber has credit for. */
   readonly budget: Budget;
-  /** Called when `fullSince` or `isBehind` may have changed. */
+  /** Called when `isBehind` or the overflow's error may have changed. */
   onChange(): void;
+  onDeadLettered(message: Message): void;
 }
 
-type Result = "handled" | "dead-lettered" | "discarded";
-
 /**
- * The messages that one subscriber of a feed has not acknowledged. It does in memory what an SQS
- * queue would do: it waits for credit, keeps each FIFO group in order and delays redeliveries.
+ * The messages that one subscriber of a feed has not acknowledged. It does what an SQS queue would
+ * do: it waits for credit, keeps each FIFO group in order and delays redeliveries.
  */
 export class Backlog {
+  readonly overflow = new Overflow();
   readonly #options: BacklogOptions;
   readonly #groups = new TaskSet();
   readonly #discarding = createSharedController();
@@ -42,42 +45,29 @@ export class Backlog {
   #size = 0;
   #bytes = 0;
   #activeCount = 0;
-  #fullSince: number | undefined;
 
   constructor(options: BacklogOptions) {
     this.#options = options;
-    this.#stopWatchingBudget = options.budget.onRoom(() => this.#checkRoom());
-    options.prefetcher.onCapacityChanged(() => this.#startTurns());
-  }
-
-  get size(): number {
-    return this.#size;
-  }
-
-  get fullSince(): number | undefined {
-    return this.#fullSince;
+    this.#stopWatchingBudget = options.budget.onRoom(() => this.#refill());
+    options.prefetcher.onCapacityChanged(() => {
+      this.#startTurns();
+      if (!this.overflow.isEmpty) this.#refill();
+    });
   }
 
   /** Whether the subscriber has no use for more messages yet. */
   get isBehind(): boolean {
-    return this.#fullSince !== undefined || (this.#turns.length > 0 && this.#load >= behindLoad);
+    return !this.overflow.isEmpty || (this.#turns.length > 0 && this.#load >= behindLoad);
   }
 
-  /** Resolves when the message has left the backlog. */
-  async deliver(delivery: Delivery, bytes: number): Promise<Result> {
-    this.#size += 1;
-    this.#bytes += bytes;
-    if (this.#load >= 1 || this.#options.budget.isSpent) this.#fullSince ??= Date.now();
-    try {
-      return await this.#groups.run(() => this.#deliverUntilDone(delivery), delivery.record.group);
-    } finally {
-      this.#size -= 1;
-      this.#bytes -= bytes;
-      this.#checkRoom();
-    }
+  /** Resolves when the message has left the backlog's memory. */
+  async add(delivery: Delivery, bytes: number): Promise<void> {
+    if (this.overflow.isEmpty && this.#hasRoom()) await this.#deliver(delivery, bytes);
+    else this.overflow.push(delivery);
   }
 
   discard(): void {
+    this.overflow.discard();
     this.#discarding.abort();
     this.#stopWatchingBudget();
     for (const start of this.#turns.splice(0)) start();
@@ -87,7 +77,24 @@ export class Backlog {
     return Math.max(this.#size / maxMessages, this.#bytes / maxBytes);
   }
 
-  async #deliverUntilDone({ spec, record, message }: Delivery): Promise<Result> {
+  #hasRoom(): boolean {
+    const { budget, prefetcher } = this.#options;
+    return this.#load < 1 && (!budget.isSpent || this.#size < prefetcher.getCapacity());
+  }
+
+  async #deliver(delivery: Delivery, bytes: number): Promise<void> {
+    this.#size += 1;
+    this.#bytes += bytes;
+    try {
+      await this.#groups.run(() => this.#deliverUntilDone(delivery), delivery.record.group);
+    } finally {
+      this.#size -= 1;
+      this.#bytes -= bytes;
+      this.#refill();
+    }
+  }
+
+  async #deliverUntilDone({ spec, record, message }: Delivery): Promise<void> {
     const { context, registry, prefetcher } = this.#options;
     const { signal } = this.#discarding;
     const handler = registry.watchFailures(spec, prefetcher.handle);
@@ -98,10 +105,10 @@ export class Backlog {
       const result = await deliverRelayed(delivery, handler, prefetcher);
       this.#activeCount -= 1;
       this.#startTurns();
-      if (typeof result === "string") return result;
+      if (result === "dead-lettered") this.#options.onDeadLettered(message);
+      if (typeof result === "string") return;
       await sleep(result.later, signal);
     }
-    return "discarded";
   }
 
   #waitForTurn(isRedelivery: boolean): Promise<void> {
@@ -120,10 +127,33 @@ export class Backlog {
     if (starting.length > 0) this.#options.onChange();
   }
 
-  #checkRoom(): void {
-    const { budget, onChange } = this.#options;
-    if (this.#size === 0 || (this.#load <= resumeLoad && !budget.isSpent))
-      this.#fullSince = undefined;
+  #refill(): void {
+    const { context, prefetcher, onChange } = this.#options;
+    try {
+      while (!this.overflow.isEmpty && this.#hasRoom()) this.#deliverFromOverflow();
+    } catch (cause) {
+      const text = `a subscriber was closed, because its messages on disk cannot be read: ${describeError(cause)}`;
+      const error = new Error(text, { cause });
+      this.discard();
+      context.onProblem(error);
+      prefetcher.stop(error);
+    }
     onChange();
   }
+
+  #deliverFromOverflow(): void {
+    const { context, budget } = this.#options;
+    const { spec, record } = this.overflow.shift();
+    const message = decodeRecord(context, { name: spec.destination }, record);
+    if (!message) throw new Error(`message ${record.id} is damaged`);
+    const bytes = estimateBytes(record);
+    budget.take(bytes);
+    this.#deliver({ context, spec, record, message }, bytes)
+      .finally(() => budget.release(bytes))
+      .catch(context.onProblem);
+  }
+}
+
+export function estimateBytes({ body, attributes }: TransportRecord): number {
+  return Object.values(attributes).reduce((sum, { value }) => sum + value.length, body.length);
 }

@@ -12,20 +12,19 @@ import {
 } from "../../../client/internal.ts";
 import { getDeduplicationId } from "../../../core/delivery/claim-keys.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
-import type { Message, TransportRecord } from "../../../core/message/message.ts";
+import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
 import type { Budget } from "../../budget.ts";
-import { limitExceeded } from "../errors.ts";
-import { Backlog } from "./backlog.ts";
+import { describeError } from "../errors.ts";
+import { Backlog, estimateBytes } from "./backlog.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { RecentMap } from "./recent-map.ts";
 import { waitForRouting } from "./routing.ts";
 
-/** How long a subscriber with a full backlog can keep the others waiting. */
-const maxBlockingMs = 60_000;
-const blockingCheckMs = 5_000;
-/** The receives in flight can overfill a backlog by about this much. */
+const diskRetryMs = 5_000;
+const diskReportMs = 60_000;
+/** If the disk fails, the receives in flight can overfill a backlog by about this much. */
 const maxFetchedMessages = 320;
 const maxFetchedBytes = 4 * 1_024 * 1_024;
 
@@ -66,11 +65,12 @@ export class Feed implements Relay {
   readonly #onUnused: () => void;
   readonly #stopping = new AbortController();
   readonly #capacityListeners: (() => void)[] = [];
-  readonly #blockingTimer = setInterval(() => this.#closeBlockers(), blockingCheckMs).unref();
+  readonly #diskTimer = setInterval(() => this.#retryDisk(), diskRetryMs).unref();
   /** The numbers of the subscribers that dead-lettered a message. Only they get its redrive. */
   readonly #deadLettered = new RecentMap<readonly number[]>();
   #subscribers: readonly Subscriber[] = [];
   #lastMessageBytes = 0;
+  #diskReportedAt = 0;
 
   constructor(resources: FeedResources, topic: Destination, onUnused: () => void) {
     this.#resources = resources;
@@ -81,8 +81,9 @@ export class Feed implements Relay {
     this.opened = this.#open();
   }
 
+  /** Messages stay in SQS while no subscriber needs them yet, or one cannot store them. */
   get isBehind(): boolean {
-    return this.#subscribers.some(({ backlog }) => backlog.isBehind);
+    return !this.#isNeeded() || this.#findDiskError() !== undefined;
   }
 
   subscribe(number: number, selector: string | undefined): Prefetcher {
@@ -100,6 +101,10 @@ export class Feed implements Relay {
       prefetcher,
       budget: backlogs,
       onChange: () => this.#wake(),
+      onDeadLettered: (message) => {
+        const key = getFingerprint(message);
+        this.#deadLettered.set(key, [...(this.#deadLettered.get(key) ?? []), number]);
+      },
     });
     const subscriber: Subscriber = { number, prefetcher, backlog, matches };
     this.#subscribers = [...this.#subscribers, subscriber];
@@ -107,17 +112,15 @@ export class Feed implements Relay {
   }
 
   async close(error?: unknown): Promise<void> {
-    clearInterval(this.#blockingTimer);
+    clearInterval(this.#diskTimer);
     this.#stopping.abort();
     for (const { prefetcher } of this.#subscribers) prefetcher.stop(error);
     await Promise.allSettled([this.#registry.stopAll(), this.opened]);
     await this.#registry.unregisterAll();
   }
 
-  /** Messages stay in SQS while any subscriber has no room for them, or none needs them yet. */
   getCapacity(): number {
-    if (this.#subscribers.some(({ backlog }) => backlog.fullSince !== undefined)) return 0;
-    if (this.#subscribers.length > 0 && !this.#hasWaitingSubscriber()) return 0;
+    if (this.isBehind) return 0;
     return Math.min(maxFetchedMessages, Math.ceil(maxFetchedBytes / this.#lastMessageBytes));
   }
 
@@ -150,11 +153,7 @@ export class Feed implements Relay {
     const bytes = estimateBytes(delivery.record);
     this.#lastMessageBytes = bytes;
     backlogs.take(bytes);
-    const copies = takers.map(async ({ number, backlog }) => {
-      if ((await backlog.deliver(delivery, bytes)) !== "dead-lettered") return;
-      const key = getFingerprint(delivery.message);
-      this.#deadLettered.set(key, [...(this.#deadLettered.get(key) ?? []), number]);
-    });
+    const copies = takers.map(({ backlog }) => backlog.add(delivery, bytes));
     await Promise.all(copies).finally(() => backlogs.release(bytes));
   }
 
@@ -166,23 +165,25 @@ export class Feed implements Relay {
     else this.#wake();
   }
 
-  #closeBlockers(): void {
-    if (!this.#hasWaitingSubscriber()) return;
-    for (const { backlog, prefetcher } of this.#subscribers) {
-      if (backlog.fullSince === undefined || Date.now() - backlog.fullSince < maxBlockingMs)
-        continue;
-      const error = limitExceeded(
-        `a subscriber of ${toDestinationKey(this.#topic)} kept the others waiting for a minute, so ` +
-          `the gateway closed it and discarded its ${backlog.size} messages: use a durable ` +
-          "subscription, or add ?consumer.exclusive=true to the topic's name",
-      );
-      this.#context.onProblem(error);
-      prefetcher.stop(error);
-    }
+  #retryDisk(): void {
+    for (const { backlog } of this.#subscribers) backlog.overflow.writePending();
+    this.#wake();
+    const cause = this.#findDiskError();
+    if (!cause || !this.#isNeeded() || Date.now() - this.#diskReportedAt < diskReportMs) return;
+    this.#diskReportedAt = Date.now();
+    const text =
+      `the subscribers of ${toDestinationKey(this.#topic)} wait for a slow one, whose messages ` +
+      `cannot be written to disk: close it, or give TMPDIR a writable folder with more space (${describeError(cause)})`;
+    this.#context.onProblem(new Error(text, { cause }));
   }
 
-  #hasWaitingSubscriber(): boolean {
-    return this.#subscribers.some(({ backlog }) => !backlog.isBehind);
+  #findDiskError(): unknown {
+    return this.#subscribers.map(({ backlog }) => backlog.overflow.writeError).find(Boolean);
+  }
+
+  /** A kept feed stays current for its next subscriber. */
+  #isNeeded(): boolean {
+    return this.isKept || this.#subscribers.some(({ backlog }) => !backlog.isBehind);
   }
 
   #wake(): void {
@@ -198,10 +199,6 @@ function withOwnCounts(context: ConnectionContext, subscriber: number): Connecti
       add: (key, amounts) => context.deliveryCounts.add(`${key}/${subscriber}`, amounts),
     },
   };
-}
-
-function estimateBytes({ body, attributes }: TransportRecord): number {
-  return Object.values(attributes).reduce((sum, { value }) => sum + value.length, body.length);
 }
 
 /** The id of a message that returns to its subscriber ends with a dead-letter id. */

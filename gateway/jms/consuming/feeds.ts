@@ -59,7 +59,7 @@ export class Feeds {
     await this.#closing.drain();
   }
 
-  /** A feed that is behind would give a new subscriber old messages, at the pace of the slowest. */
+  /** A feed that is behind would give a new subscriber old messages. */
   #findOrStart(topic: Destination): Feed {
     const key = toDestinationKey(topic);
     for (const [feed, name] of this.#topicByFeed) if (name === key && !feed.isBehind) return feed;
