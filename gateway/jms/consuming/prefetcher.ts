@@ -84,6 +84,7 @@ export class Prefetcher implements FlowControl {
   #waiting: Entry[] = [];
   #heldCount = 0;
   #heldBytes = 0;
+  #unsettledCount = 0;
   #receivedCount = 0;
   #quietSince = Date.now();
   #noCreditSince: number | undefined = 0;
@@ -101,6 +102,11 @@ export class Prefetcher implements FlowControl {
 
   get readerCount(): number {
     return this.#readers.size;
+  }
+
+  /** Whether a client or its transaction still holds a message. */
+  get hasUnsettled(): boolean {
+    return this.#unsettledCount > 0;
   }
 
   /** Since when the prefetcher has asked for messages without getting one. */
@@ -253,6 +259,7 @@ export class Prefetcher implements FlowControl {
     this.#readers.delete(reader);
     this.#readers.set(reader, holding);
     entry.holding = holding;
+    this.#unsettledCount += 1;
     holding.count += 1;
     holding.bytes += entry.received.bytes.length;
     reader.deliver(entry);
@@ -274,6 +281,7 @@ export class Prefetcher implements FlowControl {
     // No flow frame need follow, because the reader still has its credit.
     if (!this.#hasRoom(holding)) queueMicrotask(() => this.dispatch());
     entry.holding = undefined;
+    this.#unsettledCount -= 1;
     holding.count -= 1;
     holding.bytes -= entry.received.bytes.length;
   }

@@ -32,8 +32,8 @@ import { Takeover } from "./takeover.ts";
 const lingerMs = 2_000;
 /** A closing consumer's last poll takes a second, and can still receive messages. */
 const lastPollMs = 1_500;
-/** The longest wait until the broker knows that a non-durable shared subscription's member left. */
-const leaveTimeoutMs = 10_000;
+/** The longest wait until the broker knows that a subscriber has left. */
+const leaveTimeoutMs = 60_000;
 
 export interface PrefetcherRequest {
   readonly destination: Destination;
@@ -55,6 +55,11 @@ interface Running extends OpenPrefetcher {
   lingerTimer?: NodeJS.Timeout;
 }
 
+interface Closing {
+  readonly prefetcher: Prefetcher;
+  readonly ended: Promise<void>;
+}
+
 /**
  * The gateway's consumers at the broker. Links that ask for the same messages of a queue or shared
  * subscription share one, unless the broker has to choose between them.
@@ -66,7 +71,7 @@ export class Prefetchers {
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
   readonly #running = new Map<string, Running>();
-  readonly #closingBySubject = new Map<string, Promise<void>>();
+  readonly #closingBySubject = new Map<string, Closing>();
   readonly #lifetimes = new TaskSet();
   #isShuttingDown = false;
 
@@ -124,8 +129,10 @@ export class Prefetchers {
     for (const [key, { prefetcher }] of this.#list(subject))
       if (prefetcher.readerCount === 0) this.#stop(key);
     const closing = this.#closingBySubject.get(subject);
-    const timeoutMs = "transient" in target ? leaveTimeoutMs : lastPollMs;
-    if (closing !== undefined) await withDeadline(closing, timeoutMs, undefined);
+    if (!closing) return;
+    // An open transaction keeps a prefetcher from closing, for any length of time.
+    const waitsForBroker = !("kind" in target) && !closing.prefetcher.hasUnsettled;
+    await withDeadline(closing.ended, waitsForBroker ? leaveTimeoutMs : lastPollMs, undefined);
   }
 
   /** Links that end from now on were closed by the gateway, and their clients will come back. */
@@ -135,6 +142,7 @@ export class Prefetchers {
 
   async close(): Promise<void> {
     for (const key of this.#running.keys()) this.#stop(key);
+    this.beginShutdown();
     await Promise.all([this.feeds.close(), this.#lifetimes.drain()]);
   }
 
@@ -206,7 +214,7 @@ export class Prefetchers {
     this.#running.set(key, running);
     opened.catch(fail);
     stopping.signal.addEventListener("abort", () =>
-      this.#unregister(running, registry, durable?.transient && context.id),
+      this.#unregister(running, registry, context.id, durable),
     );
     return running;
   }
@@ -220,29 +228,32 @@ export class Prefetchers {
     running.prefetcher.stop(error);
   }
 
-  /** @param member The connection, if it is a member of a non-durable shared subscription. */
   #unregister(
-    { opened, subject }: Running,
+    { opened, subject, prefetcher }: Running,
     registry: ConsumerRegistry,
-    member: string | undefined,
+    connection: string,
+    durable: DurableKey | undefined,
   ): void {
-    const awaitsRestart = member && this.#takeover && this.#isShuttingDown;
-    const closing = this.#lifetimes
+    const awaitsRestart = durable?.transient && this.#takeover && this.#isShuttingDown;
+    const ended = this.#lifetimes
       .run(async () => {
         // Polling must stop before the prefetcher returns its messages, or it would receive them again.
         await Promise.allSettled([registry.stopAll(), opened]);
         if (awaitsRestart) return registry.abandon();
         await registry.unregisterAll();
-        if (member) await this.#waitUntilClosed(member);
+        if (durable) await this.#waitUntilClosed(connection);
       })
       .catch(this.#context.onProblem)
       .then(() => {
-        if (this.#closingBySubject.get(subject) === closing) this.#closingBySubject.delete(subject);
+        if (this.#closingBySubject.get(subject)?.ended === ended) this.#closingBySubject.delete(subject);
       });
-    this.#closingBySubject.set(subject, closing);
+    this.#closingBySubject.set(subject, { prefetcher, ended });
   }
 
-  /** If the next member's announcement came first, the subscription would keep its old messages. */
+  /**
+   * Until then, the broker refuses the next subscriber or a removal, and a non-durable subscription
+   * keeps its old messages for the next member.
+   */
   #waitUntilClosed(connection: string): Promise<void> {
     return waitUntil(async (elapsedMs) => {
       if (this.#isShuttingDown || elapsedMs >= leaveTimeoutMs) return true;

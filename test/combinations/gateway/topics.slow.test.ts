@@ -1,5 +1,5 @@
 import rhea from "rhea";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { numbered } from "../../client/fake-broker.ts";
 import { type JmsClient, settle } from "../../gateway/jms/jms-client.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
@@ -155,20 +155,52 @@ describe("a subscriber that takes no messages", () => {
   test.each([
     ["the gateway's limit", limits, 1, 60],
     ["its own limit", {}, 200_000, 220],
-  ])("is closed with an error once it blocks another at %s", async (_, limits, bytes, count) => {
+  ])("loses nothing and blocks nobody beyond %s", async (_, limits, bytes, count) => {
     const { client, gateway, publisher } = await start({ limits });
-    const stalled = await client.createConsumer(topic("prices"), { credit: 0 });
+    const stalled = acceptAll(await client.createConsumer(topic("prices"), { credit: 0 }));
     // It matches only the last message, which keeps the test quick.
     const other = await subscribe(client, "b", { filter: rhea.filter.selector("last") });
-    for (const _ of numbered(count)) await publisher.publish("prices", "x".repeat(bytes));
+    for (const body of numbered(count)) await publisher.publish("prices", body.padEnd(bytes));
     await publisher.publish("prices", "last", { properties: { last: true } });
     await sleep(20_000);
-    expect(other.bodies()).toEqual([]);
-    expect(await stalled.closed).toMatchObject({ condition: "amqp:resource-limit-exceeded" });
-    expect(gateway.problems).toEqual([
-      expect.stringMatching(/prices .* discarded its \d+ messages/),
-    ]);
-    expect((await other.take(1)).message.body).toBe("last");
+    expect(other.bodies()).toEqual(["last"]);
+    await sleep(90_000);
+    stalled.receiver.add_credit(100);
+    await stalled.take(count + 1);
+    const bodies = stalled.bodies().map((body) => body.trim());
+    expect(bodies.sort()).toEqual([...numbered(count), "last"].sort());
+    expect(gateway.problems).toEqual([]);
+  });
+
+  test("keeps its FIFO order and large bodies, and makes others wait only without a disk", async () => {
+    const { client, gateway, publisher } = await start({ limits, fifo: ["topic://ordered"] });
+    const stalled = acceptAll(await client.createConsumer(topic("ordered"), { credit: 0 }));
+    const other = acceptAll(await client.createConsumer(topic("ordered")));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("TMPDIR", import.meta.filename);
+    const bodies = [...numbered(60), "x".repeat(1_100_000), "last"];
+    for (const body of bodies) await publisher.publish("ordered.fifo", body, { groupId: "g" });
+    await sleep(20_000);
+    expect(other.received.length).toBeLessThan(60);
+    expect(gateway.problems).toEqual([expect.stringMatching(/ordered.fifo wait .*TMPDIR/)]);
+    vi.unstubAllEnvs();
+    await other.take(bodies.length);
+    stalled.receiver.add_credit(10);
+    await stalled.take(bodies.length);
+    expect([other.bodies(), stalled.bodies()]).toEqual([bodies, bodies]);
+  });
+
+  test("costs the next one no subscription with `topics`, and no prefetch", async () => {
+    const { client, publisher, countCalls } = await start({ limits, topics: ["prices"] });
+    await client.createConsumer(topic("prices"), { credit: 0 });
+    for (const body of numbered(60)) await publisher.publish("prices", body);
+    await sleep(5_000);
+    const subscribeCount = countCalls("Subscribe");
+    const next = await subscribe(client, "b", {});
+    for (const body of ["a", "b", "c"]) await publisher.publish("prices", body);
+    await sleep(5_000);
+    expect(next.bodies().sort()).toEqual(["a", "b", "c"]);
+    expect(countCalls("Subscribe")).toBe(subscribeCount);
   });
 
   test.each([
@@ -187,6 +219,16 @@ describe("a subscriber that takes no messages", () => {
     await stalled.take(100);
     expect(stalled.bodies().sort()).toEqual(bodies.toSorted());
   });
+});
+
+test("a durable subscription can be removed although control is late to see its close", async () => {
+  const { client, aws } = await start();
+  const subscriber = await subscribe(client, "s", durable);
+  const resumesAt = Date.now() + 25_000;
+  aws.throttledFunctions.has = () => Date.now() < resumesAt;
+  await subscriber.close("detach");
+  await unsubscribe(client, "s");
+  await expect(unsubscribe(client, "s")).rejects.toMatchObject({ condition: "amqp:not-found" });
 });
 
 describe("a shared subscription", () => {
