@@ -31,8 +31,9 @@ export async function measureReplies(log: (line: string) => void): Promise<reado
   return [
     await measureUnread("same", first, first),
     await measureUnread("other", first, second),
-    ...(await measureRequesters([first])),
-    ...(await measureRequesters([first, second])),
+    ...(await measureRequesters([first], "random")),
+    ...(await measureRequesters([first, second], "random")),
+    ...(await measureRequesters([first, second], "Camel")),
   ];
 }
 
@@ -51,14 +52,24 @@ async function measureUnread(name: string, closing: JmsClient, next: JmsClient):
 }
 
 /** Each reply is sent before its consumer opens, which is the slower order. */
-async function measureRequesters(clients: readonly JmsClient[]): Promise<Figure[]> {
-  const queue = `replies${clients.length}`;
+async function measureRequesters(
+  clients: readonly JmsClient[],
+  ids: "random" | "Camel",
+): Promise<Figure[]> {
+  const queue = `${ids}${clients.length}`;
   const seconds: number[] = [];
+  let requestCount = 0;
+
+  function createId(client: JmsClient): string {
+    if (ids === "random") return crypto.randomUUID();
+    const seed = String(clients.indexOf(client)).repeat(15);
+    return `Camel-${seed}-${String(requestCount++).padStart(16, "0")}`;
+  }
 
   async function runRequester(client: JmsClient): Promise<void> {
     const producer = await client.createProducer(queue);
     for (let count = 0; count < repliesPerRequester; count++) {
-      const id = crypto.randomUUID();
+      const id = createId(client);
       await producer.send({ body: "reply", correlation_id: id });
       seconds.push(await timeReceive(client, queue, `JMSCorrelationID = '${id}'`));
     }
@@ -66,7 +77,7 @@ async function measureRequesters(clients: readonly JmsClient[]): Promise<Figure[
 
   const requesters = Array.from({ length: requestersPerGateway }, () => clients).flat();
   await Promise.all(requesters.map(runRequester));
-  const what = `a reply by correlation id, ${clients.length} of 2 gateways`;
+  const what = `a reply by ${ids} correlation id, ${clients.length} of 2 gateways`;
   return [
     { what: `${what}, median`, value: median(seconds), unit: "s" },
     {

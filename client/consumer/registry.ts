@@ -189,11 +189,11 @@ export class ConsumerRegistry {
    * Gives queue consumers new selectors, in the order of their creation. They keep their private
    * queues. Call `waitUntilProcessed` first, or control could store an earlier selector last.
    */
-  async changeSelectors(selectors: readonly string[]): Promise<void> {
+  async changeSelectors(selectors: readonly string[], priority: number): Promise<void> {
     for (const [index, registration] of [...this.#registrations.values()].entries()) {
       const { selector: _previous, ...spec } = registration.spec;
       const selector = checkSelector(selectors[index]);
-      registration.spec = selector === undefined ? spec : { ...spec, selector };
+      registration.spec = { ...spec, priority, ...(selector !== undefined && { selector }) };
     }
     await this.#announce();
   }

@@ -72,6 +72,7 @@ class ClientConnection implements ServedConnection {
       outbox,
       transactions: new Transactions(broker, outbox, drop),
       canReceive: () => !this.#isDraining && !this.#hasEnded && !peer.isCongested(),
+      hasEnded: () => this.#hasEnded,
     };
     this.#releaseClientId = releaseClientId;
     connection.on("session_open", ({ session }: EventContext) => this.#open(session as Session));

@@ -16,6 +16,7 @@ export interface ConnectionScope {
   readonly transactions: Transactions;
   /** False while the client is behind with reading, or the gateway is shutting down. */
   canReceive(): boolean;
+  hasEnded(): boolean;
 }
 
 /** `lost` means that the client vanished, perhaps because a message crashed it. */

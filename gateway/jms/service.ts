@@ -40,7 +40,7 @@ export function createService(
     transactions: new Budget(limits.maxBufferedBytes),
     deliveries: new Budget(limits.maxBufferedBytes),
   };
-  const prefetchers = new Prefetchers(context, deliveryCounts, budgets.deliveries, id);
+  const prefetchers = new Prefetchers(context, client, deliveryCounts, budgets.deliveries, id);
   const temporaries = new Temporaries(context, client, deliveryCounts, budgets.deliveries);
   const broker: Broker = {
     context,

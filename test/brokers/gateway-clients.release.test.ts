@@ -55,11 +55,12 @@ describe("protonj2", { timeout: 180_000 }, () => {
 
 describe("Camel on a shared reply queue", { timeout: 900_000 }, () => {
   test.for([
-    [500, "one gateway", ["us"]],
-    [500, "two gateways", ["us", "us"]],
-    [100, "two brokers", ["us", "eu"]],
-  ] as const)("gets all %i replies through %s", async ([count, , names]) => {
+    [500, "one gateway", ["us"], "camel"],
+    [500, "two gateways", ["us", "us"], "camel"],
+    [100, "two brokers", ["us", "eu"], "camel"],
+    [100, "two brokers, to one Camel context", ["us", "eu"], "camelShared"],
+  ] as const)("gets all %i replies through %s", async ([count, , names, scenario]) => {
     const ports = await startGateways(names);
-    expect(await java.request({ scenario: "camel", address: "quotes", ports, count })).toBe(count);
+    expect(await java.request({ scenario, address: "quotes", ports, count })).toBe(count);
   });
 });

@@ -15,6 +15,7 @@ import type { Link } from "../link.ts";
 import type { DeliveryState, Outcome, Source } from "../performatives.ts";
 import type { ConnectionScope, Ending, LinkHandler } from "../scope.ts";
 import { checkSubscriptionRights } from "../subscription-rights.ts";
+import { isCamelId } from "./camel-ids.ts";
 import type { HeldMessage, Reader } from "./held-message.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 import { readCorrelationIds } from "./selector-text.ts";
@@ -131,9 +132,15 @@ class Consumer implements LinkHandler, Reader {
       if (subscription) await checkSubscriptionRights(scope, subscription.key);
       link.accept(answer);
       this.#isOpen = true;
-      if (this.correlationIds) this.#expectsBacklogUntil = Date.now() + backlogMoveMs;
+      // Camel asks again anyway, and cannot add new ids to its selector while it waits.
+      if (this.correlationIds && !this.correlationIds.every(isCamelId))
+        this.#expectsBacklogUntil = Date.now() + backlogMoveMs;
       this.resume();
     });
+  }
+
+  get connection(): ConnectionScope {
+    return this.#scope;
   }
 
   get credit(): number {

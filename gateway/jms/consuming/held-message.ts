@@ -16,6 +16,7 @@ export interface HeldMessage {
 
 /** A consumer link, as its prefetcher sees it. */
 export interface Reader {
+  readonly connection: { hasEnded(): boolean };
   /** How many messages it can take now. */
   readonly credit: number;
   /** Set if its selector only lists correlation ids. */
@@ -33,4 +34,9 @@ export interface ReaderObserver {
   onReaderAdded(): void;
   /** No reader wants the message. Returns whether `leaveQueue` will follow. */
   reroute(message: Message): boolean;
+  /**
+   * Takes the place of `reroute`, unless it returns nothing. Resolves with whether the broker has
+   * accepted a copy of the message. Never rejects.
+   */
+  passOn(message: Message): Promise<boolean> | undefined;
 }

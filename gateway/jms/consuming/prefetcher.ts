@@ -26,6 +26,8 @@ const maxWaitMs = 5_000;
 const maxUnwantedMs = 2_000;
 /** It may well come back to this gateway, so it stays hidden a second longer each time. */
 const maxUnwantedDelayMs = 30_000;
+/** A late reply may never find a consumer, so it is checked less often. */
+const maxLateReplyDelayMs = 900_000;
 /** One that has been received this often has found no other consumer for about a minute. */
 const stuckReceiveCount = 10;
 const returnCheckMs = 1_000;
@@ -127,8 +129,8 @@ export class Prefetcher implements FlowControl {
     return [...this.#readers.keys()].some((reader) => wants(reader, message));
   }
 
-  listCorrelationIds(): string[] {
-    return [...this.#readers.keys()].flatMap(({ correlationIds = [] }) => correlationIds);
+  listReaders(): Reader[] {
+    return [...this.#readers.keys()];
   }
 
   /** Returns the waiting messages to a queue that is no longer polled. */
@@ -313,24 +315,37 @@ export class Prefetcher implements FlowControl {
     if (this.#options.isTemporary || this.#returnTimer || this.#waiting.length === 0) return;
     this.#returnTimer = setTimeout(() => {
       this.#returnTimer = undefined;
-      for (const entry of this.#waiting.splice(0)) {
-        const delayMs = this.#decideReturn(entry);
-        if (delayMs === undefined) this.#waiting.push(entry);
-        else this.#giveBack(entry, delayMs);
-      }
+      for (const entry of this.#waiting.splice(0))
+        if (!this.#tryReturn(entry)) this.#waiting.push(entry);
       this.#scheduleReturn();
     }, returnCheckMs);
   }
 
-  /** Returns the delay with which a waiting message goes back to SQS, or nothing if it stays. */
-  #decideReturn({ message, received, waitingSince }: Entry): number | undefined {
+  /** Returns false if the message goes on waiting here. */
+  #tryReturn(entry: Entry): boolean {
+    const { message, waitingSince } = entry;
     const waitedMs = Date.now() - waitingSince;
-    if (waitedMs < maxUnwantedMs) return undefined;
-    if (this.#readers.size === 0 || this.isWanted(message))
-      return waitedMs < maxWaitMs || this.#options.isTopic ? undefined : 0;
-    if (this.#observer?.reroute(message)) return undefined;
-    this.#reportIfStuck(received);
-    return Math.min(received.deliveryCount * 1_000, maxUnwantedDelayMs);
+    if (waitedMs < maxUnwantedMs) return false;
+    if (this.#readers.size === 0 || this.isWanted(message)) {
+      if (waitedMs < maxWaitMs || this.#options.isTopic) return false;
+      this.#giveBack(entry);
+      return true;
+    }
+    const passing = this.#observer?.passOn(message);
+    if (passing !== undefined) {
+      void passing.then((isPassedOn) =>
+        isPassedOn ? entry.finish(undefined) : this.#postponeUnwanted(entry, maxLateReplyDelayMs),
+      );
+      return true;
+    }
+    if (this.#observer?.reroute(message)) return false;
+    this.#postponeUnwanted(entry, maxUnwantedDelayMs);
+    return true;
+  }
+
+  #postponeUnwanted(entry: Entry, maxDelayMs: number): void {
+    this.#reportIfStuck(entry.received);
+    this.#giveBack(entry, Math.min(entry.received.deliveryCount * 1_000, maxDelayMs));
   }
 
   #reportIfStuck(received: SpanMqMessage): void {

@@ -1,4 +1,4 @@
-import { SpanMqError, type SpanMqMessage } from "../../../client/index.ts";
+import { type Connection, SpanMqError, type SpanMqMessage } from "../../../client/index.ts";
 import {
   type ConnectionContext,
   ConsumerRegistry,
@@ -20,9 +20,11 @@ import {
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
 import { describeError, Refusal } from "../errors.ts";
+import { readCamelPrefix } from "./camel-ids.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { canHaveFeed, Feeds, type OpenPrefetcher } from "./feeds.ts";
 import { Prefetcher } from "./prefetcher.ts";
+import { ReplyRoutes } from "./reply-routes.ts";
 import { waitForRouting } from "./routing.ts";
 import { Selection } from "./selection.ts";
 import { findSelectionMode, type SelectionMode } from "./selection-mode.ts";
@@ -68,6 +70,7 @@ export class Prefetchers {
   readonly feeds: Feeds;
   readonly #takeover: Takeover | undefined;
   readonly #context: ConnectionContext;
+  readonly #client: Connection;
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
   readonly #running = new Map<string, Running>();
@@ -77,6 +80,7 @@ export class Prefetchers {
 
   constructor(
     context: ConnectionContext,
+    client: Connection,
     counts: DeliveryCounts,
     budget: Budget,
     gatewayId?: string,
@@ -87,6 +91,7 @@ export class Prefetchers {
     };
     this.feeds = new Feeds(this.#context, counts, budget);
     this.#takeover = gatewayId === undefined ? undefined : new Takeover(context, gatewayId);
+    this.#client = client;
     this.#counts = counts;
     this.#budget = budget;
   }
@@ -197,9 +202,15 @@ export class Prefetchers {
       new Selection({
         prefetcher,
         registry,
-        selector: mode === "selector" ? (request.selector ?? "") : undefined,
+        selector: request.selector ?? "",
+        replies:
+          mode === "correlation-ids"
+            ? new ReplyRoutes(context, this.#client, destination)
+            : undefined,
+        priority: request.priority,
         signal: stopping.signal,
-        addConsumer: (selector) => register(registry, prefetcher, { ...request, selector }),
+        addConsumer: (selector, priority) =>
+          register(registry, prefetcher, { ...request, selector, priority }),
         onProblem: context.onProblem,
       });
     const opened = Promise.resolve(predecessors).then(async () => {
@@ -245,7 +256,8 @@ export class Prefetchers {
       })
       .catch(this.#context.onProblem)
       .then(() => {
-        if (this.#closingBySubject.get(subject)?.ended === ended) this.#closingBySubject.delete(subject);
+        if (this.#closingBySubject.get(subject)?.ended === ended)
+          this.#closingBySubject.delete(subject);
       });
     this.#closingBySubject.set(subject, { prefetcher, ended });
   }
@@ -285,7 +297,12 @@ async function register(
   await registry.add(destination, prefetcher.handle, options, durable);
 }
 
-function stuckMessageError({ id, destination }: SpanMqMessage): Error {
+function stuckMessageError({ id, destination, correlationId }: SpanMqMessage): Error {
+  if (readCamelPrefix(correlationId) !== undefined)
+    return new Error(
+      `no consumer wants reply ${id} of ${destination}, probably because its request has timed ` +
+        "out: give replies a time to live",
+    );
   return new Error(
     `message ${id} of ${destination} was settled as undeliverable-here, and no other consumer ` +
       "has taken it: start one at this broker, or reject such messages to dead-letter them",

@@ -2,9 +2,11 @@ import { type ConsumerRegistry, sleep } from "../../../client/internal.ts";
 import { validateSelector } from "../../../core/config/schema/selector-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
+import { readCamelPrefix } from "./camel-ids.ts";
 import type { ReaderObserver } from "./held-message.ts";
 import type { Prefetcher } from "./prefetcher.ts";
-import { excludeMessages, selectCorrelationIds } from "./selector-text.ts";
+import type { ReplyRoutes } from "./reply-routes.ts";
+import { excludeMessages } from "./selector-text.ts";
 
 /** Each change makes control reconcile the queue, so changes in quick succession share one. */
 const minChangeGapMs = 250;
@@ -15,11 +17,14 @@ const minResetGapMs = 60_000;
 interface SelectionOptions {
   readonly prefetcher: Prefetcher;
   readonly registry: ConsumerRegistry;
-  /** The selector of all readers, which may be empty. Absent if each has its correlation ids. */
-  readonly selector: string | undefined;
+  /** The selector of all readers, which may be empty. */
+  readonly selector: string;
+  /** Takes the place of `selector` if each reader has its own correlation ids. */
+  readonly replies: ReplyRoutes | undefined;
+  readonly priority: number;
   readonly signal: AbortSignal;
   /** Adds a consumer to the registry, which passes its messages to the prefetcher. */
-  addConsumer(selector: string): Promise<void>;
+  addConsumer(selector: string, priority: number): Promise<void>;
   onProblem(problem: Error): void;
 }
 
@@ -59,7 +64,20 @@ export class Selection implements ReaderObserver {
   onReaderAdded(): void {
     const { prefetcher } = this.#options;
     this.#excluded = this.#excluded.filter((message) => !prefetcher.isWanted(message));
-    if (this.#hasChanged(this.#listSelectors())) void this.#update();
+    this.#updateIfChanged();
+  }
+
+  passOn(message: Message): Promise<boolean> | undefined {
+    const { prefetcher, replies, onProblem } = this.#options;
+    const isDeclined = prefetcher.listReaders().some((reader) => reader.accepts(message));
+    if (isDeclined || readCamelPrefix(message.correlationId) === undefined) return undefined;
+    return replies
+      ?.passOn(message)
+      .finally(() => this.#updateIfChanged())
+      .catch((error: Error) => {
+        onProblem(error);
+        return false;
+      });
   }
 
   reroute(message: Message): boolean {
@@ -89,6 +107,10 @@ export class Selection implements ReaderObserver {
     return true;
   }
 
+  #updateIfChanged(): void {
+    if (this.#hasChanged(this.#listSelectors())) void this.#update();
+  }
+
   /** Never rejects. */
   async #update(): Promise<void> {
     const { registry, signal, onProblem } = this.#options;
@@ -111,7 +133,14 @@ export class Selection implements ReaderObserver {
   }
 
   async #announce(): Promise<void> {
-    const { prefetcher, registry, signal, addConsumer } = this.#options;
+    const {
+      prefetcher,
+      registry,
+      replies,
+      priority: requested,
+      signal,
+      addConsumer,
+    } = this.#options;
     // The next reader starts another update.
     if (signal.aborted || prefetcher.readerCount === 0) return;
     if (this.#needsNewQueue) {
@@ -121,14 +150,16 @@ export class Selection implements ReaderObserver {
       prefetcher.leaveQueue();
     }
     const selectors = this.#listSelectors();
+    const priority = (await replies?.choosePriority(requested)) ?? requested;
+    if (signal.aborted) return;
     const changed = selectors.slice(0, this.#announced.length);
     if (this.#hasChanged(changed)) {
       this.#announced.fill(undefined);
-      await registry.changeSelectors(changed);
+      await registry.changeSelectors(changed, priority);
       this.#announced = changed;
     }
     for (const selector of selectors.slice(this.#announced.length)) {
-      await addConsumer(selector);
+      await addConsumer(selector, priority);
       this.#announced.push(selector);
     }
   }
@@ -148,9 +179,7 @@ export class Selection implements ReaderObserver {
   }
 
   #listBaseSelectors(): string[] {
-    const { selector, prefetcher } = this.#options;
-    return selector === undefined
-      ? selectCorrelationIds(prefetcher.listCorrelationIds())
-      : [selector];
+    const { selector, replies, prefetcher } = this.#options;
+    return replies?.listSelectors(prefetcher.listReaders()) ?? [selector];
   }
 }

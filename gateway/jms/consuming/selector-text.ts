@@ -2,32 +2,47 @@
 import type { Message } from "../../../core/message/message.ts";
 import { parseSelector } from "../../../core/selector/parser/parse.ts";
 import type { Expression } from "../../../core/selector/tree.ts";
+import { isCamelId } from "./camel-ids.ts";
 
 /** Leaves room for exclusions within a selector's 2,000 characters. */
 const maxListLength = 1_500;
 /** A client's list may be longer, because the broker gets it in parts. */
 const maxClientListLength = 10_000;
+/** The broker gets only the prefix of a list from Camel. */
+const maxCamelListLength = 128_000;
 
 /** Returns the ids of a selector that only lists values of JMSCorrelationID. */
 export function readCorrelationIds(selector: string | undefined): readonly string[] | undefined {
-  if (selector === undefined || selector.length > maxClientListLength) return undefined;
+  if (selector === undefined || selector.length > maxCamelListLength) return undefined;
   const parsed = parseSelector(selector);
   if ("fault" in parsed) return undefined;
   const ids = listIds(parsed.condition);
   const isUsable = (id: string | undefined): id is string =>
     id !== undefined && quote(id).length <= maxListLength;
-  return ids.every(isUsable) ? ids : undefined;
+  if (!ids.every(isUsable)) return undefined;
+  return selector.length <= maxClientListLength || ids.every(isCamelId) ? ids : undefined;
 }
 
-/** Returns as many selectors as it takes to list the ids. */
-export function selectCorrelationIds(ids: readonly string[]): string[] {
-  const lists: string[] = [];
-  for (const literal of [...new Set(ids)].toSorted().map(quote)) {
-    const last = lists.at(-1);
-    if (last === undefined || last.length + literal.length > maxListLength) lists.push(literal);
-    else lists[lists.length - 1] = `${last},${literal}`;
+/** Returns as many selectors as it takes to list the ids and prefixes, and at least one. */
+export function selectCorrelationIds(
+  ids: readonly string[],
+  prefixes: readonly string[],
+): string[] {
+  const conditions = [
+    ...joinInParts(ids.map(quote), ",").map((list) => `JMSCorrelationID IN (${list})`),
+    ...prefixes.map((prefix) => `JMSCorrelationID LIKE '${prefix}%'`),
+  ];
+  return conditions.length > 0 ? joinInParts(conditions, " OR ") : ["FALSE"];
+}
+
+function joinInParts(terms: readonly string[], separator: string): string[] {
+  const parts: string[] = [];
+  for (const term of [...new Set(terms)].toSorted()) {
+    const last = parts.at(-1);
+    if (last === undefined || last.length + term.length > maxListLength) parts.push(term);
+    else parts[parts.length - 1] = `${last}${separator}${term}`;
   }
-  return lists.map((list) => `JMSCorrelationID IN (${list})`);
+  return parts;
 }
 
 /** Narrows a selector, which may be empty or have a prefix such as `convert_string_expressions:`. */

@@ -2,6 +2,7 @@ import java.util.ArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.apache.camel.builder.RouteBuilder;
 import org.apache.camel.component.jms.JmsComponent;
 import org.apache.camel.impl.DefaultCamelContext;
@@ -11,22 +12,28 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 class CamelRequests {
   private static final int THREADS_PER_PORT = 4;
 
-  /** Returns how many requests got their own reply. Camel throws if one takes 20 seconds. */
-  static int countReplies(Scenarios.Login login, Scenarios.Request request) throws Exception {
-    try (var camel = new DefaultCamelContext()) {
-      var endpoints = new ArrayList<String>();
+  /**
+   * Returns how many requests got their own reply. Camel throws if one takes 20 seconds. Each of up
+   * to two ports has its own application, unless `sharesContext` is set.
+   */
+  static int countReplies(Scenarios.Login login, Scenarios.Request request, boolean sharesContext)
+      throws Exception {
+    try (var first = new DefaultCamelContext(); var second = new DefaultCamelContext()) {
+      var endpoints = new ArrayList<Function<String, Object>>();
       for (int port : request.ports()) {
+        var camel = sharesContext || endpoints.isEmpty() ? first : second;
         var url = "amqp://" + Scenarios.HOST + ":" + port;
         var factory = new JmsConnectionFactory(login.username(), login.password(), url);
         var name = "jms" + endpoints.size();
         camel.addComponent(name, JmsComponent.jmsComponent(factory));
-        endpoints.add(name + ":" + request.address() + "?replyTo=" + request.address() + ".replies");
+        camel.start();
+        var template = camel.createProducerTemplate();
+        var uri = name + ":" + request.address() + "?replyTo=" + request.address() + ".replies";
+        endpoints.add(body -> template.requestBody(uri, body));
       }
       RouteBuilder.addRoutes(
-          camel, routes -> routes.from("jms0:" + request.address()).setBody().simple("re ${body}"));
-      camel.start();
+          first, routes -> routes.from("jms0:" + request.address()).setBody().simple("re ${body}"));
 
-      var template = camel.createProducerTemplate();
       var sent = new AtomicInteger();
       var answered = new AtomicInteger();
       var threads = Executors.newCachedThreadPool();
@@ -35,7 +42,7 @@ class CamelRequests {
         var endpoint = endpoints.get(index % endpoints.size());
         results.add(threads.submit(() -> {
           for (int number; (number = sent.getAndIncrement()) < request.count(); ) {
-            var reply = template.requestBody(endpoint, String.valueOf(number));
+            var reply = endpoint.apply(String.valueOf(number));
             if (reply.equals("re " + number)) answered.incrementAndGet();
           }
         }));

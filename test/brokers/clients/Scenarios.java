@@ -34,7 +34,8 @@ public class Scenarios {
   }
 
   private static Object run(Login login, Request request) throws Exception {
-    if (request.scenario().equals("camel")) return CamelRequests.countReplies(login, request);
+    if (request.scenario().startsWith("camel"))
+      return CamelRequests.countReplies(login, request, request.scenario().equals("camelShared"));
     try (var proton = new ProtonScenarios(login, request)) {
       return switch (request.scenario()) {
         case "changeSelector" -> proton.changeSelector();

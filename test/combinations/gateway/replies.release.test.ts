@@ -1,5 +1,5 @@
 import rhea from "rhea";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { createGateway } from "../../../gateway/index.ts";
 import { parseNetworkOrThrow } from "../../../infra/config/read-network.ts";
 import { synthesise } from "../../../local/synthesise.ts";
@@ -12,6 +12,12 @@ import { startBroker } from "./virtual-broker.ts";
 const replyCount = 500;
 const requestTimeoutMs = 20_000;
 
+const camel = "Camel-0123456789ABCDE";
+
+function toId(name: string, number: number): string {
+  return `${name}-${String(number).padStart(16, "0")}`;
+}
+
 function select(client: JmsClient, ids: readonly string[]) {
   const selector = ids.map((id) => `JMSCorrelationID='${id}'`).join(" OR ");
   return client.createConsumer({ address: "replies", filter: rhea.filter.selector(selector) });
@@ -23,13 +29,14 @@ async function request(
   name: string,
   count: number,
   replier: JmsClient = client,
+  firstNumber = 0,
 ): Promise<number[]> {
   const producer = await replier.createProducer("replies");
   const pending = new Map<string, number>();
   const waitsMs: number[] = [];
   while (waitsMs.length < count) {
     while (pending.size < Math.min(4, count - waitsMs.length)) {
-      const id = `${name}-${waitsMs.length + pending.size}`;
+      const id = toId(name, firstNumber + waitsMs.length + pending.size);
       pending.set(id, Date.now());
       await producer.send({ body: id, correlation_id: id });
     }
@@ -78,12 +85,68 @@ async function connectToBothBrokers(): Promise<JmsClient[]> {
   );
 }
 
-test("replies reach their requesters at two brokers", async () => {
+test.each([
+  ["other ids", ["app0", "app1"]],
+  ["two Camel contexts", [camel, "Camel-ID-host-1700000000000-0"]],
+  ["one Camel context", [camel, camel]],
+])("replies reach their requesters at two brokers, with %s", async (_, names) => {
   const clients = await connectToBothBrokers();
   const waitsMs = await Promise.all(
-    clients.map((client, index) => request(client, `app${index}`, 40, clients[0])),
+    clients.map((client, index) => request(client, names[index] ?? "", 40, clients[0], index * 40)),
   );
   expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(80);
+});
+
+describe("Camel's requests", () => {
+  test("change no routes, however many are pending, also after a late reply", async () => {
+    const { startGateway, publisher, countCalls } = await startBroker();
+    const gateway = await startGateway();
+    const client = await gateway.connect();
+    const ids = Array.from({ length: 1_000 }, (_, index) => toId(camel, 1_000 + index));
+    await select(client, ids);
+    await publisher.send("replies", "late", { correlationId: toId(camel, 999) });
+    await sleep(100_000);
+    expect(gateway.problems).toEqual([expect.stringContaining("its request has timed out")]);
+    const drainCount = countCalls("Invoke");
+    expect(await request(client, camel, 40)).toHaveLength(40);
+    expect(countCalls("Invoke")).toBe(drainCount);
+
+    const cleaner = await client.createConsumer("replies");
+    expect((await cleaner.take(1)).message).toMatchObject({
+      body: "late",
+      correlation_id: toId(camel, 999),
+    });
+  });
+
+  test("do not keep another consumer from becoming ready", async () => {
+    const { startGateway, publisher } = await startBroker();
+    const client = await (await startGateway()).connect();
+    let isBusy = true;
+    async function keepRequesting(): Promise<void> {
+      for (let number = 0; isBusy; number++) {
+        const consumer = await select(client, [toId(camel, number)]);
+        await sleep(500);
+        await consumer.close();
+      }
+    }
+    const requesting = keepRequesting();
+    await publisher.consume("replies", () => {}, { selector: "n = 1" });
+    await expect(publisher.ready()).resolves.toBeUndefined();
+    isBusy = false;
+    await requesting;
+  });
+
+  test("get their replies through the next gateway while a killed one has its lease", async () => {
+    const { startGateway } = await startBroker();
+    const killed = await startGateway();
+    await request(await killed.connect(), camel, 4);
+    await killed.kill();
+    const client = await (await startGateway()).connect();
+    await select(client, [toId(camel, 99)]);
+    await sleep(3_000);
+    const waitsMs = await request(client, camel, 20, client, 100);
+    expect(waitsMs.filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(20);
+  });
 });
 
 test("an unread reply follows its requester to another gateway", async () => {
@@ -100,10 +163,10 @@ test("an unread reply follows its requester to another gateway", async () => {
   expect(moved.bodies()).toEqual(["reply"]);
 });
 
-test("a selector can list 160 of Camel's ids, but not 200", async () => {
+test("a selector can list 160 other ids, but not 200", async () => {
   const { startGateway, publisher } = await startBroker();
   const client = await (await startGateway()).connect();
-  const ids = Array.from({ length: 200 }, (_, index) => `Camel-${String(index).padStart(32, "0")}`);
+  const ids = Array.from({ length: 200 }, (_, index) => `Other-${String(index).padStart(32, "0")}`);
   await expect(select(client, ids)).rejects.toMatchObject({ condition: "amqp:invalid-field" });
   const consumer = await select(client, ids.slice(0, 160));
   const sent = ids.filter((_, index) => index % 53 === 0 || index === 160);

@@ -1,0 +1,38 @@
+import { omitUndefined } from "../../../bridge/providers/amqp/codec/decode.ts";
+import type { Connection } from "../../../client/index.ts";
+import { continueUnprotected, gatewayFields } from "../../../client/internal.ts";
+import { toDestinationKey } from "../../../core/destination/destination.ts";
+import type { Message } from "../../../core/message/message.ts";
+
+/**
+ * Sends a received message to its queue again, with the same JMS fields but without its broker path.
+ *
+ * Crash window: if the original is not deleted afterwards, the queue has both.
+ */
+export async function resendMessage(client: Connection, message: Message): Promise<void> {
+  const { destination, body, timestamp, expiration } = message;
+  const options = omitUndefined({
+    properties: message.properties,
+    correlationId: message.correlationId,
+    replyTo: message.replyTo,
+    type: message.type,
+    priority: message.priority,
+    deliveryMode: message.deliveryMode,
+    groupId: message.groupId,
+    groupSequence: message.groupSequence,
+    userId: message.userId,
+  });
+  const fields = omitUndefined({
+    timestamp,
+    // The broker counts the difference between the two from this send.
+    expiration: expiration > 0 ? timestamp + Math.max(1, expiration - Date.now()) : undefined,
+    native: message.native,
+    jmsMessageId: message.jmsMessageId ?? message.id,
+    amqpDetails: message.amqpDetails,
+  });
+  await client.send(
+    toDestinationKey(destination),
+    body.type === "text" ? body.text : body.bytes,
+    continueUnprotected({ ...options, [gatewayFields]: fields }),
+  );
+}
