@@ -15,11 +15,10 @@ import { Gatherer } from "../gatherer.ts";
 import type { Outcome } from "../performatives.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import type { HeldMessage, Reader, ReaderObserver } from "./held-message.ts";
+import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
 
-/** For each reader: the most credit that is fetched ahead, and the most that it can hold. */
+/** For each reader: the most credit that is fetched ahead. */
 const maxCredit = 1_000;
-const maxHeldMessages = 10_000;
-const maxHeldBytes = 32 * 1_024 * 1_024;
 /** A queue message that no reader has credit for goes back, so that other consumers can have it. */
 const maxWaitMs = 5_000;
 /** One that no reader wants goes back sooner. Camel replaces its consumer well within this time. */
@@ -51,12 +50,6 @@ export interface PrefetcherOptions {
 
 /** What the client library's handler returns or throws. */
 type Verdict = undefined | { readonly later: number } | Error;
-
-/** The messages that a reader has not settled, or whose transaction has not ended. */
-interface Holding {
-  count: number;
-  bytes: number;
-}
 
 interface Entry extends HeldMessage {
   readonly received: SpanMqMessage;
@@ -368,9 +361,8 @@ export class Prefetcher implements FlowControl {
     return [...this.#readers].filter(([{ credit }, holding]) => credit > 0 && !isFull(holding));
   }
 
-  /** Whether more may be fetched. Other readers cannot starve one that holds nothing. */
   #hasRoom(holding: Holding): boolean {
-    return holding.count === 0 || !(isFull(holding) || this.#budget.isSpent);
+    return hasRoom(holding, this.#budget);
   }
 
   #isFilteredOut(message: Message): boolean {
@@ -391,28 +383,18 @@ export class Prefetcher implements FlowControl {
     );
   }
 
-  /** Limits a reader's credit to the messages that it has room for, at their average size. */
-  #getCredit({ credit }: Reader, holding: Holding): number {
-    if (!this.#hasRoom(holding)) return 0;
-    const averageBytes = Math.max(1, this.#heldBytes / Math.max(1, this.#heldCount));
-    const freeBytes = Math.min(maxHeldBytes - holding.bytes, this.#budget.freeBytes);
-    const fittingCount = Math.max(1, Math.ceil(freeBytes / averageBytes));
-    return Math.min(credit, maxCredit, maxHeldMessages - holding.count, fittingCount);
-  }
-
+  /** Limits each reader's credit to the messages that it has room for, at their average size. */
   #sumCredit(): number {
+    const averageBytes = Math.max(1, this.#heldBytes / Math.max(1, this.#heldCount));
     let sum = 0;
-    for (const [reader, holding] of this.#readers) sum += this.#getCredit(reader, holding);
+    for (const [{ credit }, holding] of this.#readers)
+      sum += Math.min(credit, maxCredit, countFitting(holding, this.#budget, averageBytes));
     return sum;
   }
 }
 
 function wants(reader: Reader, message: Message): boolean {
   return reader.accepts(message) && !reader.hasDeclined?.(message);
-}
-
-function isFull({ count, bytes }: Holding): boolean {
-  return count >= maxHeldMessages || bytes >= maxHeldBytes;
 }
 
 function getDefaultDelayMs(failureCount: number): number {

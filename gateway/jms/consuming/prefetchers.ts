@@ -167,12 +167,13 @@ export class Prefetchers {
   #start(key: string, subject: string, request: PrefetcherRequest, lingers: boolean): Running {
     const { destination, durable } = request;
     const isTopic = hasTopic(destination);
+    const mode = this.#findSelectionMode(request);
     const prefetcher = new Prefetcher(this.#counts, this.#budget, {
       // The members of a shared subscription compete, as the consumers of a queue do.
       isTopic: isTopic && !request.isShared,
       subscription: isTopic ? (durable ? subject : key) : "",
       policies: this.#context.config.destinationPolicies,
-      onStuck: (received) => this.#context.onProblem(stuckMessageError(received)),
+      onStuck: (received) => this.#context.onProblem(stuckMessageError(received, mode)),
       onUnused: () => {
         if (this.#running.get(key) !== running) return;
         if (lingers && !durable?.transient)
@@ -196,7 +197,6 @@ export class Prefetchers {
       },
     };
     const registry = new ConsumerRegistry(context, stopping.signal);
-    const mode = this.#findSelectionMode(request);
     const selection =
       mode &&
       new Selection({
@@ -297,8 +297,11 @@ async function register(
   await registry.add(destination, prefetcher.handle, options, durable);
 }
 
-function stuckMessageError({ id, destination, correlationId }: SpanMqMessage): Error {
-  if (readCamelPrefix(correlationId) !== undefined)
+function stuckMessageError(
+  { id, destination, correlationId }: SpanMqMessage,
+  mode: SelectionMode | undefined,
+): Error {
+  if (mode === "correlation-ids" && readCamelPrefix(correlationId) !== undefined)
     return new Error(
       `no consumer wants reply ${id} of ${destination}, probably because its request has timed ` +
         "out: give replies a time to live",
