@@ -31,6 +31,8 @@ async function startGateways(names: readonly ("us" | "eu")[], topics: string[] =
   const links = names.includes("eu") ? ["us <-> eu"] : [];
   const network = await startNetwork({ network: "shop", brokers, links });
   onTestFinished(() => network.stop());
+  // The start of the links must not count towards the first request's timeout.
+  expect(await network.waitForRouting(120_000)).toEqual([]);
   return Promise.all(
     names.map(async (broker) => {
       const env = network.environmentFor(regions[broker]);

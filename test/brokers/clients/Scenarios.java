@@ -29,7 +29,9 @@ public class Scenarios {
     try {
       return Map.of("id", request.id(), "result", run(login, request));
     } catch (Throwable error) {
-      return Map.of("id", request.id(), "error", error + ", caused by " + error.getCause());
+      var cause = error;
+      while (cause.getCause() != null) cause = cause.getCause();
+      return Map.of("id", request.id(), "error", error + ", caused by " + cause);
     }
   }
 
