@@ -1,5 +1,5 @@
 import { createMessageSender } from "../aws/destinations/sender.ts";
-import { createAuditId, createBatchingDynamoAudit } from "../aws/dynamodb/audit.ts";
+import { createAttemptId, createBatchingDynamoAudit } from "../aws/dynamodb/audit.ts";
 import { createCancellationStore } from "../aws/dynamodb/cancellations.ts";
 import { planFormat } from "../aws/dynamodb/plan-format.ts";
 import { createDepthCache } from "../aws/memory/depth-cache.ts";
@@ -57,7 +57,7 @@ async function createHandler(
       planFormat,
     }),
     cancellations: createCancellationStore({ dynamo, table: environment.own.auditTable }),
-    newAttempt: createAuditId,
+    newAttempt: createAttemptId,
     handlerTimeoutMs: environment.timeoutSeconds * 1_000,
     targets: createMessageSender({ addressResolver, sqs, sns, peerSqs, hasLegacyGroupIds }),
     standby: createJournalWritePorts(environment, sharedPorts, bodies),

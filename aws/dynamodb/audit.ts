@@ -51,11 +51,16 @@ export function createBatchingDynamoAudit<P>(options: AuditOptions): Audit<P> {
   return createBatchingAudit(createDynamoAudit<P>(options), createAuditId);
 }
 
-/** Returns 96 random bits. Each claim stores two such ids for 15 days, so they are kept short. */
+/** Returns 96 random bits. Each claim of a batch stores this id for 15 days, so it is kept short. */
 export function createAuditId(): string {
   // Node caches entropy for UUIDs, but not for `randomBytes`. Two of the five groups have fixed bits.
   const [first, second, , , last] = randomUUID().split("-");
   return Buffer.from(`${first}${second}${last}`, "hex").toString("base64url");
+}
+
+/** Returns 48 random bits, which only have to tell apart the few attempts at one claim. */
+export function createAttemptId(): string {
+  return createAuditId().slice(0, 8);
 }
 
 /**
@@ -90,7 +95,7 @@ export function createDynamoAudit<P>({
   };
 }
 
-/** Reads a claim without changing it. A row that 0.3 settled has only its expiry, in seconds. */
+/** Reads a claim without changing it. A settled row's time follows from its expiry. */
 export async function readClaim<P>(
   table: TableRef & Pick<AuditTable, "planFormat">,
   key: ClaimKey,
@@ -98,7 +103,8 @@ export async function readClaim<P>(
   const row = await readRow(table, toAuditKey(key));
   if (!row) return undefined;
   const record = toClaimRecord<P>(table, row);
-  const settledAt = readNumber(row, "expires") * 1_000 - defaultAuditWindowMs;
+  const settledAt =
+    readNumber(row, "expires") * 1_000 + readNumber(row, "ms") - defaultAuditWindowMs;
   return { ...record, claimedAt: record.claimedAt || settledAt };
 }
 
@@ -199,10 +205,11 @@ async function settleClaims(
   now: number,
 ): Promise<("settled" | "unsettled")[]> {
   const keys = claims.map(({ key }) => shortenKey(key));
-  const claimedAt = { N: String(now) };
+  // The TTL has only whole seconds. The remainder takes less storage than a second timestamp.
+  const ms = { N: String((now + windowMs) % 1_000) };
   const expires = toTtlAttribute(now + windowMs);
   const rows = [...new Set(keys)].map(
-    (key): Row => ({ claim: { S: key }, outcome: { S: "done" }, claimedAt, expires }),
+    (key): Row => ({ claim: { S: key }, outcome: { S: "done" }, expires, ms }),
   );
   const unwrittenRows = await putRows(dynamo, table, rows);
   const unwrittenKeys = new Set(unwrittenRows.map((row) => row.claim?.S));
