@@ -90,6 +90,8 @@ export function toRowKey(kind: RecordKind | "counter", scope: string, id: string
 }
 
 export function toPartitionKey(kind: RecordKind | "counter", scope: string): string {
+  // Every role that may read the broker record may then read its summary, whenever it was deployed.
+  if (kind === "summary") return toPartitionKey("broker", scope);
   return `${kind === "drain" ? "pass" : kind}#${scope}`;
 }
 
@@ -105,7 +107,7 @@ export function toStored<K extends RecordKind>(row: Row): Stored<StateRecords[K]
 function decodeValue(row: Row): unknown {
   const value: unknown = JSON.parse(row.v?.S ?? "null");
   if (isKind("drain", row)) return fromStoredDrain(value as StoredDrainRecord);
-  if (!isKind("broker", row)) return value;
+  if (!isBrokerRecord(row)) return value;
   const { slice, ...fields } = value as StoredRecords["broker"];
   return { config: slice, ...fields } satisfies BrokerRecord;
 }
@@ -113,7 +115,7 @@ function decodeValue(row: Row): unknown {
 /** Returns the `v` attribute of the row with this key. */
 export function encodeValue(key: Row, value: unknown): string {
   if (isKind("drain", key)) return JSON.stringify(toStoredDrain(value as DrainRecord));
-  if (!isKind("broker", key)) return JSON.stringify(value);
+  if (!isBrokerRecord(key)) return JSON.stringify(value);
   const { config, ...fields } = value as BrokerRecord;
   return JSON.stringify({ slice: config, ...fields } satisfies StoredRecords["broker"]);
 }
@@ -130,6 +132,10 @@ function toStoredDrain({ drainId, lastScan, renewal, ...fields }: DrainRecord): 
   if (!lastScan) return record;
   const { rescanAt: restsUntil, ...scan } = lastScan;
   return { ...record, round: { ...scan, ...(restsUntil !== undefined && { restsUntil }) } };
+}
+
+function isBrokerRecord(row: Row): boolean {
+  return isKind("broker", row) && row.sk?.S === "broker";
 }
 
 function isKind(kind: RecordKind, { pk }: Row): boolean {

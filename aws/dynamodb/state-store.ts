@@ -1,6 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { DeleteItemCommand, PutItemCommand } from "@aws-sdk/client-dynamodb";
+import { withBrokerSummary } from "../../core/broker/state/broker-summary.ts";
 import type { StateStore } from "../../core/ports/state.ts";
+import { sha256 } from "../crypto/keys.ts";
 import type { RowReader } from "./row-reader.ts";
 import {
   encodeValue,
@@ -26,7 +28,7 @@ export function createDynamoStateStore(
   options: StateStoreOptions,
   rowReader: RowReader = (key) => readRow(options, key),
 ): StateStore {
-  return {
+  const store: StateStore = {
     read: async (kind, scope, id) => {
       const row = await rowReader(toRowKey(kind, scope, id));
       return row && toStored<typeof kind>(row);
@@ -40,6 +42,7 @@ export function createDynamoStateStore(
       return putRecord(options, key, value, expectedRevision);
     },
   };
+  return withBrokerSummary(store, sha256, options.now);
 }
 
 async function putRecord(

@@ -13,5 +13,6 @@ export const brokerFeatures = [
   "sharedSubscriptions",
   "relayedReceipts",
   "subscriptionRecovery",
+  "summary",
 ] as const;
 export type BrokerFeature = (typeof brokerFeatures)[number];

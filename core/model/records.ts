@@ -67,6 +67,21 @@ export interface BrokerRecord extends OpenBreakers {
   readonly homeMoves?: readonly HomeMove[];
 }
 
+/** The small row that readers poll in place of a large broker record. See `withBrokerSummary`. */
+export interface BrokerSummary {
+  /** The record's revision. While the summary is withdrawn, the lowest that may be published. */
+  readonly recordRevision: number;
+  readonly expiresAt: number;
+  /** Absent while the summary is withdrawn. */
+  readonly content?: BrokerSummaryContent | undefined;
+}
+
+interface BrokerSummaryContent {
+  /** A hash of the three fields that are left out. */
+  readonly digest: string;
+  readonly fields: Omit<BrokerRecord, "config" | "keys" | "peerKeys">;
+}
+
 /** A local target whose rejected messages wait in a set-aside queue. */
 export interface SetAsideEntry {
   readonly target: LocalTarget;
@@ -274,6 +289,8 @@ export interface DrainRecord {
  */
 export interface StateRecords {
   broker: BrokerRecord;
+  /** Id: "summary". */
+  summary: BrokerSummary;
   /** Id: destination key, `consumers|<destination key>` or "links". */
   advised: AdvisedRecord;
   /** Operators and consumers write these. Scope: "operator" or "consumer". Id: `<event>|<digest>`. */

@@ -50,6 +50,8 @@ export interface StateStore {
     value: StateRecords[K] | undefined,
     expectedRevision: number,
   ): Promise<number | "conflict">;
+  /** The tick calls this after it has read the broker record. See `withBrokerSummary`. */
+  renewBrokerSummary?(): Promise<void>;
 }
 
 /** Atomic counters in the state table, for load balancing, backlog tracking and rate limits. */

@@ -85,6 +85,7 @@ describe("deployment handler", () => {
         "sharedSubscriptions",
         "relayedReceipts",
         "subscriptionRecovery",
+        "summary",
       ],
       keys: [keys[0]?.publicKey],
       peerKeys: {},

@@ -30,6 +30,7 @@ type Previous = { readonly revision: number } | undefined;
 
 // The strings are stored in deployed tables and cannot change. `StateRecords` describes the keys.
 export const brokerRow = defineSingleRow("broker");
+export const brokerSummaryRow = defineSingleRow("summary");
 export const demandRootRow = defineSingleRow("root");
 export const scheduleReviewRow = defineSingleRow("review");
 

@@ -1,5 +1,9 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { describe, expect, test } from "vitest";
+import { toRowKey } from "../../../aws/dynamodb/rows.ts";
+import { brokerFeatures } from "../../../core/broker/features.ts";
+import { brokerRow, brokerSummaryRow } from "../../../core/broker/state/rows.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { DestinationRecord } from "../../../core/model/records.ts";
 import { loseFirstResponse } from "../../support/lose-first-response.ts";
 import { createMemoryStateStore } from "../../support/memory/state-store.ts";
@@ -27,6 +31,21 @@ stateStoreContract("memory", memory);
 stateStoreContract("DynamoDB", tables);
 countersContract("memory", memory);
 countersContract("DynamoDB", tables);
+
+test("stores a large broker record's summary in the partition that its readers are granted", async () => {
+  const store = await tables();
+  const config = { network: "n".repeat(5_000) } as BrokerConfig;
+  const fields = { version: 1, features: brokerFeatures };
+  const value = { config, keys: [], peerKeys: {}, ...fields };
+  const revision = await brokerRow(store).write(value, undefined);
+  expect((await brokerSummaryRow(store).read())?.value).toStrictEqual({
+    recordRevision: revision,
+    expiresAt: expect.any(Number),
+    content: { digest: expect.any(String), fields },
+  });
+  expect(await brokerRow(store).read()).toEqual({ id: "broker", value, revision });
+  expect(toRowKey("summary", "", "summary").pk).toEqual({ S: "broker#" });
+});
 
 describe("after a lost DynamoDB response", () => {
   const record: DestinationRecord = {

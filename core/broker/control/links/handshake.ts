@@ -114,7 +114,7 @@ export async function handleHello(
   const verdict = evaluateHello(hello, config.broker, config.connectors, latest);
   if (verdict.verdict === "ignore") return { destinations: [] };
   await helloRows(ports.stateStore).write(hello.link, { hello, heardAt: now }, stored);
-  await storePeerKeys(ports, hello);
+  if (!hasPeerKeys(broker, hello)) await storePeerKeys(ports, hello);
   const digest = ports.identity.hash(serializeSharedConfig(config));
   // Including `topicEncoding` tells the peer that this broker can read base64 headers. Only
   // versions that can do so store `headerEncoding`, and a deployment stores it after updating the
@@ -172,10 +172,14 @@ async function planReverseProbes(
   return (await Promise.all(probes)).flat();
 }
 
-async function storePeerKeys({ stateStore }: ControlPorts, { from, keys }: Hello): Promise<void> {
+function hasPeerKeys({ peerKeys }: BrokerRecord, { from, keys }: Hello): boolean {
+  return JSON.stringify(peerKeys[from]) === JSON.stringify(keys);
+}
+
+async function storePeerKeys({ stateStore }: ControlPorts, hello: Hello): Promise<void> {
   const stored = await brokerRow(stateStore).read();
-  if (!stored || JSON.stringify(stored.value.peerKeys[from]) === JSON.stringify(keys)) return;
-  const peerKeys = { ...stored.value.peerKeys, [from]: keys };
+  if (!stored || hasPeerKeys(stored.value, hello)) return;
+  const peerKeys = { ...stored.value.peerKeys, [hello.from]: hello.keys };
   await brokerRow(stateStore).write({ ...stored.value, peerKeys }, stored);
 }
 

@@ -66,8 +66,9 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
   const queueing = queuePeriodicWork(ports, broker, now);
   const scheduling = broker.hasScheduled && maintainSchedule(ports, broker, now);
   const journaling = journalSubscriptions(ports, broker.config);
-  await Promise.allSettled([queueing, scheduling, journaling]);
-  await Promise.all([scheduling, journaling]);
+  const renewing = stateStore.renewBrokerSummary?.();
+  await Promise.allSettled([queueing, scheduling, journaling, renewing]);
+  await Promise.all([scheduling, journaling, renewing]);
   return queueing;
 }
 

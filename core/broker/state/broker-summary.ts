@@ -1,0 +1,162 @@
+import type { Hash } from "../../message/message.ts";
+import type { BrokerRecord, BrokerSummary } from "../../model/records.ts";
+import type { StateStore, Stored } from "../../ports/state.ts";
+import { ConflictError } from "./conflict.ts";
+import { brokerRow, brokerSummaryRow } from "./rows.ts";
+
+/** Each tick renews the summary, so it outlasts one failed tick. */
+export const summaryLifetimeMs = 150_000;
+/** A record up to this length costs one read unit. Writers of all versions must agree on it. */
+const maxUnsummarisedLength = 3_900;
+const maxAttempts = 10;
+
+/**
+ * Makes a large broker record as cheap to read as a small one, and as consistent. DynamoDB charges
+ * for a whole item, so a reader keeps the record's configuration and keys. It then reads only the
+ * summary, which has their digest and all other fields. A promotion or an open breaker therefore
+ * makes no reader load the record.
+ *
+ * A writer withdraws the summary, writes the record, and publishes the new summary. The summary's
+ * `recordRevision` never falls, so a slow writer cannot bring back one that was withdrawn.
+ *
+ * Crash window: the summary stays withdrawn, and readers load the record until the next tick.
+ *
+ * Versions up to 0.3 write only the record. A summary therefore starts once their last invocation
+ * has ended, and expires after a rollback to them.
+ */
+export function withBrokerSummary(store: StateStore, hash: Hash, now: () => number): StateStore {
+  const broker = new SummarisedRecord(store, hash, now);
+  const read = (...key: Parameters<StateStore["read"]>) =>
+    key[0] === "broker" ? broker.read() : store.read(...key);
+  return {
+    ...store,
+    read: read as StateStore["read"],
+    write: (kind, scope, id, value, expectedRevision) =>
+      kind === "broker"
+        ? broker.write(value as BrokerRecord | undefined, expectedRevision)
+        : store.write(kind, scope, id, value, expectedRevision),
+    renewBrokerSummary: () => broker.renewSummary(),
+  };
+}
+
+interface KnownRecord {
+  readonly record: BrokerRecord;
+  readonly revision: number;
+  /** Undefined if this revision never has a summary. */
+  readonly content: BrokerSummary["content"];
+}
+
+class SummarisedRecord {
+  readonly #store: StateStore;
+  readonly #hash: Hash;
+  readonly #now: () => number;
+  /** The record as this process last loaded or wrote it. */
+  #known: KnownRecord | undefined;
+
+  constructor(store: StateStore, hash: Hash, now: () => number) {
+    this.#store = store;
+    this.#hash = hash;
+    this.#now = now;
+  }
+
+  async read(): Promise<Stored<BrokerRecord> | undefined> {
+    const known = this.#known;
+    if (known?.content) {
+      const summary = (await brokerSummaryRow(this.#store).read())?.value;
+      if (summary?.content?.digest === known.content.digest && this.#now() < summary.expiresAt) {
+        const { config, keys, peerKeys } = known.record;
+        const value = { config, keys, peerKeys, ...summary.content.fields };
+        return { id: "broker", value, revision: summary.recordRevision };
+      }
+    }
+    const stored = await brokerRow(this.#store).read();
+    if (stored) this.#remember(stored.value, stored.revision);
+    return stored;
+  }
+
+  async write(
+    record: BrokerRecord | undefined,
+    expectedRevision: number,
+  ): Promise<number | "conflict"> {
+    // Only a tick extends a summary's life. A new broker has no writers of an older version.
+    const expiresAt =
+      expectedRevision === 0
+        ? this.#now() + summaryLifetimeMs
+        : await this.#withdrawSummary(expectedRevision);
+    return this.#writeAndPublish(record, expectedRevision, expiresAt);
+  }
+
+  async #writeAndPublish(
+    record: BrokerRecord | undefined,
+    expectedRevision: number,
+    expiresAt: number,
+  ): Promise<number | "conflict"> {
+    const revision = await this.#store.write("broker", "", "broker", record, expectedRevision);
+    if (revision === "conflict" || !record) return revision;
+    const { content } = this.#remember(record, revision);
+    if (content) {
+      // The write has succeeded. If this call fails, the next tick publishes the summary.
+      await this.#advanceSummary(revision, () => ({ content, expiresAt })).catch(() => undefined);
+    }
+    return revision;
+  }
+
+  /** Rebuilds the summary from the record itself, which also corrects one that differs from it. */
+  async renewSummary(): Promise<void> {
+    if (!this.#known?.content) return;
+    const now = this.#now();
+    const stored = await brokerRow(this.#store).read();
+    if (!stored) return;
+    const { record, revision, content } = this.#remember(stored.value, stored.revision);
+    const mayHaveOldWriters = now < record.version + (record.countSettleMs ?? 0);
+    const extend = (expiresAt: number): number =>
+      mayHaveOldWriters && expiresAt <= now ? expiresAt : now + summaryLifetimeMs;
+    const summary = await this.#advanceSummary(revision, (expiresAt) => ({
+      content,
+      expiresAt: extend(expiresAt),
+    }));
+    // A writer has withdrawn this revision, and may have crashed. Only a new one can be published.
+    if (summary.recordRevision > revision)
+      await this.#writeAndPublish(record, revision, extend(summary.expiresAt));
+  }
+
+  /** Ensures that this revision has no summary from now on. Returns the summary's expiry. */
+  async #withdrawSummary(revision: number): Promise<number> {
+    if (this.#known?.revision === revision && !this.#known.content) return 0;
+    // The writer of the next revision may already have published it.
+    const withdraw: SummaryChange = (expiresAt, storedRevision) =>
+      storedRevision > revision ? undefined : { expiresAt };
+    return (await this.#advanceSummary(revision + 1, withdraw)).expiresAt;
+  }
+
+  /** Changes the summary unless it belongs to a later revision. Returns the one that is stored. */
+  async #advanceSummary(recordRevision: number, change: SummaryChange): Promise<BrokerSummary> {
+    const row = brokerSummaryRow(this.#store);
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      const stored = await row.read();
+      const current = stored?.value ?? { recordRevision: 0, expiresAt: 0 };
+      const changed = change(current.expiresAt, current.recordRevision);
+      if (!changed || current.recordRevision > recordRevision) return current;
+      const summary = { recordRevision, ...changed };
+      if ((await row.tryWrite(summary, stored)) !== "conflict") return summary;
+    }
+    throw new ConflictError("broker summary");
+  }
+
+  #remember(record: BrokerRecord, revision: number): KnownRecord {
+    this.#known = { record, revision, content: summarise(record, this.#hash) };
+    return this.#known;
+  }
+}
+
+type SummaryChange = (
+  storedExpiresAt: number,
+  storedRevision: number,
+) => Omit<BrokerSummary, "recordRevision"> | undefined;
+
+function summarise(record: BrokerRecord, hash: Hash): BrokerSummary["content"] {
+  if (!record.features?.includes("summary")) return undefined;
+  if (JSON.stringify(record).length <= maxUnsummarisedLength) return undefined;
+  const { config, keys, peerKeys, ...fields } = record;
+  return { digest: hash(JSON.stringify([config, keys, peerKeys])), fields };
+}
