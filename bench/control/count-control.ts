@@ -1,8 +1,7 @@
-import { noDisturbance } from "../../test/support/simulator/disturbance.ts";
-import { type SimulatedNetwork, simulate } from "../../test/support/simulator/network.ts";
+import type { SimulatedNetwork } from "../../test/support/simulator/network.ts";
 import { mesh, networkOf } from "../../test/support/simulator/topologies.ts";
 import { type Limit, limits, manyDestinations } from "../limits.ts";
-import { countedPorts } from "./counted-ports.ts";
+import { requireNoProblem, simulateCounted } from "./counted-network.ts";
 import { createTally, type Usage } from "./usage.ts";
 
 type Targets = Partial<Record<"dynamodb" | "sum", Limit>>;
@@ -39,17 +38,7 @@ export async function countControl(
 
 async function countAt(destinations: number): Promise<readonly ControlCalls[]> {
   const tally = createTally();
-  const net = await simulate(networkOf(mesh(brokers)), {
-    disturbance: {
-      ...noDisturbance,
-      control: (ports, records) => {
-        tally.count("lambda");
-        // Count the event source's receive and delete. A scheduled tick has neither.
-        if ((records as readonly unknown[]).length > 0) tally.count("sqs", 2);
-        return { ports: countedPorts(ports, tally.count), hasDied: () => false };
-      },
-    },
-  });
+  const net = await simulateCounted(networkOf(mesh(brokers)), tally.count);
   const counted: ControlCalls[] = [];
   for (const { what, of, warmUpMs, play, atMost } of scenarios(destinations)) {
     if (warmUpMs) await net.run(warmUpMs);
@@ -62,9 +51,7 @@ async function countAt(destinations: number): Promise<readonly ControlCalls[]> {
       ...(atMost && { atMost }),
     });
   }
-  const [problem] = net.problems();
-  if (problem !== undefined)
-    throw new Error(`control failed during the run, so its figures mean nothing: ${problem}`);
+  requireNoProblem(net);
   return counted;
 }
 

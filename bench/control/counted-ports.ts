@@ -1,12 +1,11 @@
 import type { ControlPorts } from "../../core/broker/control/shared/types.ts";
-import { countedTables } from "./counted-tables.ts";
 import type { Count, Service } from "./usage.ts";
 
 /** Entries per SendMessageBatch call. */
 const batch = 10;
 const subscriptionsPerPage = 100;
 
-/** Wraps in-memory ports to count the calls that the AWS adapters would make. */
+/** Wraps in-memory ports to count the calls that the AWS adapters would make, except to tables. */
 export function countedPorts(ports: ControlPorts, count: Count): ControlPorts {
   const counting =
     <A extends readonly unknown[], R>(service: Service, call: (...args: A) => R) =>
@@ -14,10 +13,9 @@ export function countedPorts(ports: ControlPorts, count: Count): ControlPorts {
       count(service);
       return call(...args);
     };
-  const { events, probes, resources, subscriptions, foreign, depths, drains } = ports;
+  const { events, probes, resources, subscriptions, foreign, depths, drains, targets } = ports;
   return {
     ...ports,
-    ...countedTables(ports, count),
     events: {
       send: (outgoing) => {
         for (const toOne of Map.groupBy(outgoing, ({ to }) => to).values())
@@ -25,6 +23,7 @@ export function countedPorts(ports: ControlPorts, count: Count): ControlPorts {
         return events.send(outgoing);
       },
     },
+    targets: { ...targets, sendBatch: counting("sqs", targets.sendBatch) },
     probes: { send: counting("sqs", probes.send) },
     resources: {
       tag: counting("sqs", resources.tag),

@@ -2,7 +2,7 @@ import { batchConcurrentReads } from "../../aws/dynamodb/row-reader.ts";
 import type { ControlPorts } from "../../core/broker/control/shared/types.ts";
 import type { Count } from "./usage.ts";
 
-type TablePorts = Pick<ControlPorts, "stateStore" | "counters" | "peers">;
+export type TablePorts = Pick<ControlPorts, "stateStore" | "counters" | "peers">;
 
 /** DynamoDB's page size for a query. */
 const pageBytes = 1_000_000;
@@ -47,7 +47,7 @@ export function countedTables(
         await joinBatch(id);
         return billRead(await stateStore.read(kind, scope, id));
       },
-      list: async (kind, scope) => countQuery(await stateStore.list(kind, scope)),
+      list: async (...asked) => countQuery(await stateStore.list(...asked)),
       write: (kind, scope, id, value, revision) => {
         countWrite(value);
         return stateStore.write(kind, scope, id, value, revision);

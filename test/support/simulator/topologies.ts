@@ -50,7 +50,7 @@ function parseEdge(edge: string): (readonly [string, string])[] {
 }
 
 function listBrokerIds(count: number): string[] {
-  return "abcdefghij".slice(0, count).split("");
+  return "abcdefghijklmnopqrst".slice(0, count).split("");
 }
 
 /** This topology and those below have connectors in both directions. */
