@@ -34,9 +34,10 @@ export async function requestRedrive(
   pacing: Pick<DrainRequest, "paced"> = {},
 ): Promise<void> {
   const { link, fifo } = connector;
-  const breakers = listOpenBreakers(await readBrokerRecord(ports.stateStore), { fifo: true });
   // A stopped link keeps its parked messages until it starts, unless it is being removed.
-  if (!fifo || mustHoldParkedMessages(record, connector) || breakers.includes(link)) return;
+  if (!fifo || mustHoldParkedMessages(record, connector)) return;
+  const breakers = listOpenBreakers(await readBrokerRecord(ports.stateStore), { fifo: true });
+  if (breakers.includes(link)) return;
   await finishClosing(ports, link, now);
   const queue = getFifoUndeliveredQueue(link);
   // Adding 0 reads the counter. `viewRevision` is 0 because this queue has no view: its messages
