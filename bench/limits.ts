@@ -48,6 +48,10 @@ export const limits = {
   shareWrites: { goal: 0.1, floor: 0.1 },
   /** DynamoDB calls per idle destination and minute, in steady state at the larger size. */
   upkeepCalls: { goal: 2, floor: 2 },
+  /** DynamoDB read units a minute in an idle mesh of 20 brokers. */
+  idleMeshReadUnits: { goal: 5_000, floor: 5_000 },
+  /** The dispatch instances and consumers that one broker's record can serve. */
+  busyReaders: { goal: 2_500, floor: 2_500 },
   /** All calls for the first consumer of a new queue, in a mesh of five brokers. */
   firstConsumerCalls: { goal: 150, floor: 150 },
   /** Minimum throughput relative to the bare SDK loop. */

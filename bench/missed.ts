@@ -93,6 +93,7 @@ function listBundles({ bundles = [] }: BenchResults): Measure[] {
 
 function listFigures(results: BenchResults): Measure[] {
   return [
+    results.growth,
     results.model,
     results.standby?.figures,
     results.linger,

@@ -7,6 +7,7 @@ export const parts = [
   "calls",
   "cost",
   "control",
+  "growth",
   "cpu",
   "throughput",
   "client",
@@ -38,8 +39,9 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   selectors   evaluations of a compiled selector in a second of CPU
   names       look-ups of a name among 10,000 patterns in a second of CPU
   calls       AWS calls, bytes and dollars a message costs, on each path
-  cost        dollars for a million queue messages over one link (ignores --messages)
+  cost        dollars for a million queue messages over one link, and an idle month (ignores --messages)
   control     AWS calls of control for each destination, with few of them and with many
+  growth      upkeep with ten times the brokers, destinations or clients (ignores --messages)
   cpu         CPU of dispatch alone, with stub ports
   throughput  messages a second across the embedded link and JMS bridge, beside a bare loop of the SDK
   client      the client's send and consume, beside an SDK loop and sqs-consumer

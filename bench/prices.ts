@@ -15,8 +15,11 @@ export const prices = {
   millionS3Reads: 0.4,
   s3GbMonth: 0.023,
   loggedGb: 0.5,
+  metricMonth: 0.3,
   transferredGb: 0.02,
 } as const;
+
+export const monthMs = 43_800 * 60_000;
 
 /** Assumed, not measured: 100 ms of 512 MB. */
 export const gbSecondsPerInvocation = 0.05;

@@ -26,7 +26,9 @@ function formatTables({
   names,
   calls,
   cost,
+  idleCost,
   control,
+  growth,
   cpu,
   throughput,
   client,
@@ -46,7 +48,9 @@ function formatTables({
     (selectors || names) && ratesReport([selectors, names]),
     calls && callsReport(calls),
     cost && costReport(cost),
+    idleCost && itemisedCostReport("US dollars for an idle month", idleCost),
     control && controlReport(control),
+    growth && table(toFigureRows(growth, "growth, simulated")),
     cpu && cpuReport(cpu),
     throughput && throughputReport(throughput),
     client && clientReport(client),
@@ -59,7 +63,7 @@ function formatTables({
     outage && outageReport(outage),
     model && table(toFigureRows(model)),
     standby && table(toFigureRows(standby.figures)),
-    standby && standbyCostReport(standby.costs),
+    standby && itemisedCostReport("dollars that a standby adds", standby.costs),
     bundles &&
       table([
         ["handler", "KB minified", "ms to load"],
@@ -74,9 +78,9 @@ function formatTables({
     .join("\n\n");
 }
 
-function standbyCostReport(costs: readonly StandbyCost[]): string {
+function itemisedCostReport(heading: string, costs: readonly StandbyCost[]): string {
   return table([
-    ["dollars that a standby adds", ...Object.keys(costs[0]?.items ?? {}), "sum", "goal"],
+    [heading, ...Object.keys(costs[0]?.items ?? {}), "sum", "goal"],
     ...costs.map(({ name, items, dollars, atMost }) => [
       name,
       ...[...Object.values(items), dollars].map((value) => value.toFixed(2)),
@@ -132,6 +136,7 @@ function costReport(costs: readonly LinkCost[]): string {
     ]),
     ["Sum", ...costs.map(({ dollars }) => dollars.toFixed(3))],
     ["At most", ...costs.map(({ atMost }) => atMost?.goal.toFixed(2) ?? "")],
+    ["Custom metrics, a month", ...costs.map(({ metricDollars }) => metricDollars.toFixed(2))],
     ["Median ms to the handler", ...costs.map(({ latencyMs }) => latencyMs.median.toFixed(0))],
     ["p99 ms", ...costs.map(({ latencyMs }) => latencyMs.p99.toFixed(0))],
   ]);

@@ -4,12 +4,14 @@ import { type CallCounts, countCalls } from "./calls/count-calls.ts";
 import type { ClientComparison } from "./client/comparison.ts";
 import { measureClient } from "./client/measure-client.ts";
 import { type ControlCalls, countControl } from "./control/count-control.ts";
+import { type IdleCost, measureIdleCost } from "./cost/idle-cost.ts";
 import { type LinkCost, measureCost } from "./cost/measure-cost.ts";
 import { measureLinger } from "./cost/measure-linger.ts";
 import { measureCpu, type SourceCpu } from "./cpu/measure-cpu.ts";
 import { measureGateway } from "./gateway/measure-gateway.ts";
 import { measureReplies } from "./gateway/measure-replies.ts";
 import { measureSubscribers } from "./gateway/measure-subscribers.ts";
+import { measureGrowth } from "./growth/measure-growth.ts";
 import { startBenchNetwork } from "./harness/network.ts";
 import { measureLarge } from "./large/measure-large.ts";
 import { fewDestinations, manyDestinations } from "./limits.ts";
@@ -30,6 +32,8 @@ export interface BenchResults {
   readonly calls?: CallCounts;
   readonly cost?: readonly LinkCost[];
   readonly control?: readonly ControlCalls[];
+  readonly idleCost?: readonly IdleCost[];
+  readonly growth?: readonly Figure[];
   readonly cpu?: readonly SourceCpu[];
   readonly throughput?: readonly Throughput[];
   readonly client?: readonly ClientComparison[];
@@ -60,6 +64,7 @@ export async function run(
     ...(only.includes("control") && {
       control: await countControl([fewDestinations, manyDestinations], log),
     }),
+    ...(only.includes("growth") && { growth: await measureGrowth(log) }),
     ...(only.includes("cpu") && { cpu: await measureCpu(messages, log) }),
     ...(await measureOnEmulators({ messages, only }, log)),
     ...(only.includes("client") && { client: await measureClient(messages, log) }),
@@ -68,7 +73,10 @@ export async function run(
     ...(only.includes("subscribers") && { subscribers: await measureSubscribers(log) }),
     ...(only.includes("large") && { large: await measureLarge(log) }),
     ...(only.includes("replies") && { replies: await measureReplies(log) }),
-    ...(only.includes("cost") && { cost: await measureCost(log) }),
+    ...(only.includes("cost") && {
+      cost: await measureCost(log),
+      idleCost: await measureIdleCost(log),
+    }),
     ...(only.includes("linger") && { linger: await measureLinger(log) }),
     ...(only.includes("outage") && { outage: await measureOutage(messages, log) }),
     ...(only.includes("model") && { model: await measureModel(log) }),

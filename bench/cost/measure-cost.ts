@@ -1,4 +1,5 @@
-import type { GetItemInput } from "@aws-sdk/client-dynamodb";
+import type { GetItemInput, GetItemOutput } from "@aws-sdk/client-dynamodb";
+import type { ReceiveMessageResult } from "@aws-sdk/client-sqs";
 import type { Connection } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { Limit } from "../limits.ts";
@@ -9,6 +10,7 @@ import { runOnModelNetwork, us } from "../model/network.ts";
 import { getP99 } from "../model/traffic.ts";
 import { sleep } from "../model/virtual-time.ts";
 import { body, withConnection } from "../standby/network.ts";
+import { captureOutput, priceCustomMetrics } from "./output.ts";
 import { priceUsage, sum } from "./price-usage.ts";
 import { defineNetwork, queue, type Variant, variants } from "./variants.ts";
 
@@ -17,6 +19,8 @@ export interface LinkCost {
   readonly name: string;
   readonly items: Readonly<Record<string, number>>;
   readonly dollars: number;
+  /** US dollars a month for the custom metrics of this traffic, whatever its volume. */
+  readonly metricDollars: number;
   readonly atMost?: Limit;
   /** From the call of `send` until the consumer's handler starts. */
   readonly latencyMs: { readonly median: number; readonly p99: number };
@@ -55,31 +59,6 @@ export function measureLinkCost(
   );
 }
 
-/** The handlers run in this process, so they read its variables and log to its streams. */
-async function captureOutput<T>(
-  { deployment }: NetworkInput,
-  run: (output: string[]) => Promise<T>,
-): Promise<T> {
-  const output: string[] = [];
-  const { env } = process;
-  const { stdout, stderr } = process;
-  const [writeOut, writeError] = [stdout.write, stderr.write];
-  process.env = {
-    ...env,
-    POWERTOOLS_LOG_LEVEL: (deployment?.logLevel ?? "info").toUpperCase(),
-    POWERTOOLS_METRICS_DISABLED: "false",
-  };
-  stdout.write = (text) => output.push(String(text)) > 0;
-  stderr.write = stdout.write;
-  try {
-    return await run(output);
-  } finally {
-    stdout.write = writeOut;
-    stderr.write = writeError;
-    process.env = env;
-  }
-}
-
 /** Runs a client in each region, and throws unless the consumer gets each message once. */
 async function measureVariant(
   cloud: ModelCloud,
@@ -112,6 +91,7 @@ async function measureVariant(
       items,
       ingressSendsPerMessage: calls.filter(isIngressSend).length / messages,
       dollars: sum(Object.values(items)),
+      metricDollars: priceCustomMetrics(output),
       ...(atMost !== undefined && { atMost }),
       latencyMs: { median: median(latencies), p99: getP99(latencies) },
     };
@@ -134,10 +114,11 @@ function recordCalls(cloud: ModelCloud): Call[] {
   const calls: Call[] = [];
   const answer = cloud.call.bind(cloud);
   cloud.call = async (call) => {
-    const output: { readonly Messages?: readonly object[] } = await answer(call);
+    const output: Partial<ReceiveMessageResult & GetItemOutput> = await answer(call);
     const { Key } = call.input as Partial<GetItemInput>;
     const isPeriodic = output.Messages?.length === 0 || Key?.pk?.S === "fault#";
-    if (!isPeriodic) calls.push(call);
+    if (isPeriodic) cloud.meter.add("readUnits", -(output.ConsumedCapacity?.CapacityUnits ?? 0));
+    else calls.push(call);
     return output;
   };
   return calls;

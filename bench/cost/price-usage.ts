@@ -3,7 +3,7 @@ import { defaultAuditWindowMs } from "../../aws/dynamodb/audit.ts";
 import { listWrittenRows } from "../harness/recorder.ts";
 import type { Call } from "../model/aws/call.ts";
 import type { Usage as Units } from "../model/aws/meter.ts";
-import { gbSecondsPerInvocation, prices } from "../prices.ts";
+import { gbSecondsPerInvocation, monthMs, prices } from "../prices.ts";
 
 /** What the producer, both brokers and the consumer did to move some messages over a link. */
 export interface Usage {
@@ -26,8 +26,6 @@ const assumed = {
   transferBytesPerMessage: 2_000,
 } as const;
 
-const monthMs = 43_800 * 60_000;
-
 /** Returns the US dollars for a million messages, by item. */
 export function priceUsage(usage: Usage): Record<string, number> {
   const { messages, calls, units, output, hasLambdaLogs } = usage;
@@ -45,7 +43,7 @@ export function priceUsage(usage: Usage): Record<string, number> {
     "Lambda invocations": priceUnits(invocations, prices.millionInvocations),
     "Lambda run time": priceUnits(invocations * gbSecondsPerInvocation, 1e6 * prices.gbSecond),
     "DynamoDB writes": priceUnits(units.get("writeUnits") ?? 0, prices.millionWrites),
-    "DynamoDB reads": priceUnits(countReads(calls), prices.millionReads),
+    "DynamoDB reads": priceUnits(units.get("readUnits") ?? 0, prices.millionReads),
     "Audit storage": priceBytes(sumStoredBytes(calls), storedMonths * prices.storedGbMonth),
     "SpanMQ's logs and metrics": priceBytes(logBytes, prices.loggedGb),
     "Lambda's logs": priceBytes(lambdaLogBytes, prices.loggedGb),
@@ -64,11 +62,6 @@ function countSqsCalls(calls: readonly Call[]): { readonly all: number; readonly
     if (entries.some(({ MessageGroupId }) => MessageGroupId)) fair += ofQueue.length;
   }
   return { all: inputs.length, fair };
-}
-
-/** Each row that is read has less than the 4 KB of one read unit. */
-function countReads(calls: readonly Call[]): number {
-  return calls.filter(({ action }) => ["GetItem", "BatchGetItem", "Query"].includes(action)).length;
 }
 
 /** Only the last write to each key stays in the table. */

@@ -60,7 +60,7 @@ export const variants: readonly Variant[] = [
 ];
 
 /** Returns the variant's network, under the name that the model expects. */
-export function defineNetwork({ deployment, policy }: Variant): NetworkInput {
+export function defineNetwork({ deployment, policy }: Partial<Variant>): NetworkInput {
   const file = "network.jsonc";
   const written: NetworkInput = parse(renderProject(".", file)[file] ?? "");
   const destinationPolicies = [{ ...policy, destination: "queue://>" }];

@@ -76,7 +76,8 @@ async function connect(
     );
     client.pause(); // No messages are sent, so polling would only cost time.
   }
-  await net.run(minuteMs);
+  // The checks of a new destination back off for this long.
+  await net.run(20 * minuteMs);
 }
 
 /** One tick releases all the messages, ten minutes before they are due. */

@@ -17,7 +17,8 @@ export interface Upkeep {
   readonly net: SimulatedNetwork;
 }
 
-const measuredMinutes = 5;
+/** One cycle of the checks that wait ten minutes, and then for the next tick. */
+const measuredMinutes = 11;
 
 /** Counts control's calls, its health check's reads, and dispatch's reads of routes for probes. */
 export async function measureUpkeep(dimension: Dimension, size: number): Promise<Upkeep> {

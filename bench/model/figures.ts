@@ -13,7 +13,9 @@ export interface Figure {
     | "%"
     | "round trips"
     | "times"
-    | "MB";
+    | "MB"
+    | "read units"
+    | "readers";
   readonly atLeast?: Limit | number;
   readonly atMost?: Limit | number;
 }

@@ -65,6 +65,8 @@ interface NetworkOptions {
   readonly batchSize?: number;
   /** Another network named `model`, with the brokers `us` and `eu` in the same regions. */
   readonly configuration?: NetworkInput;
+  /** The names of SQS queues that exist in the region of `us` before the deployment. */
+  readonly existingQueues?: readonly string[];
 }
 
 /** No call reaches these endpoints, because the model answers first. */
@@ -80,7 +82,7 @@ const stacksByNetwork = new Map<NetworkInput, readonly Stack[]>();
 /** Deploys the network's CloudFormation stacks to a new model cloud, and runs `scenario` on it. */
 export function runOnModelNetwork<T>(
   scenario: (network: ModelNetwork) => Promise<T>,
-  { configuration: input = configuration, ...options }: NetworkOptions = {},
+  { configuration: input = configuration, existingQueues = [], ...options }: NetworkOptions = {},
 ): Promise<T> {
   // Log lines would be mixed into the output.
   process.env.POWERTOOLS_LOG_LEVEL ??= "SILENT";
@@ -89,6 +91,9 @@ export function runOnModelNetwork<T>(
   stacksByNetwork.set(input, stacks);
   return runInModelCloud(async (cloud) => {
     const network: ModelNetwork = { cloud, eventSources: new Map() };
+    const { region } = us.location;
+    for (const QueueName of existingQueues)
+      await cloud.call({ service: "sqs", region, action: "CreateQueue", input: { QueueName } });
     for (const stack of stacks) await deployStack(network, stack, options);
     await sleep(startUpMs);
     const result = await scenario(network);

@@ -1,10 +1,11 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import { priceUnits } from "../cost/price-units.ts";
 import { sum } from "../cost/price-usage.ts";
 import { type Limit, limits } from "../limits.ts";
-import type { Unit, Usage } from "../model/aws/meter.ts";
+import type { Usage } from "../model/aws/meter.ts";
 import { runOnModelNetwork } from "../model/network.ts";
 import { sleep } from "../model/virtual-time.ts";
-import { prices } from "../prices.ts";
+import { monthMs } from "../prices.ts";
 import { type Mode, networks } from "./network.ts";
 import { runTraffic, type Traffic } from "./traffic.ts";
 
@@ -42,29 +43,12 @@ export const costScenarios: readonly Scenario[] = [
   { name: "async, 1 a second, singly", mode: "async", batchSize: 1, perSecond: 1 },
 ];
 
-const monthMs = 43_800 * 60_000;
-const storedMonths = (16 * 24 * 3_600_000) / monthMs;
-/** Assumed: Lambda's own lines, and as much again for SpanMQ's log line or metric. */
-const logBytesPerInvocation = 700;
 /** Long enough for the last batch to be written and folded. */
 const tailMs = 80_000;
 /** These bound the CPU time of a run. */
 const maxMessages = 6_000;
 const maxSeconds = 600;
 const idleMs = 600_000;
-
-/** The dollars for one of each unit, by the item that reports it. */
-const unitPrices: Record<string, Partial<Record<Unit, number>>> = {
-  SQS: { sqsRequests: prices.millionSqsCalls / 1e6, fifoRequests: prices.millionFifoCalls / 1e6 },
-  Lambda: {
-    invocations: prices.millionInvocations / 1e6 + (logBytesPerInvocation * prices.loggedGb) / 1e9,
-    gbSeconds: prices.gbSecond,
-  },
-  DynamoDB: { readUnits: prices.millionReads / 1e6, writeUnits: prices.millionWrites / 1e6 },
-  "S3 calls": { s3Reads: prices.millionS3Reads / 1e6, s3Writes: prices.millionS3Writes / 1e6 },
-  "S3 storage": { s3StoredBytes: (storedMonths * prices.s3GbMonth) / 1e9 },
-  Transfer: { interRegionBytes: prices.transferredGb / 1e9 },
-};
 
 /** Sends the same traffic to a protected and to an unprotected queue, and prices the difference. */
 export async function modelCost(scenario: Scenario, sends: number): Promise<StandbyCost> {
@@ -112,10 +96,6 @@ function measureTraffic(configuration: NetworkInput, traffic: Traffic): Promise<
 }
 
 function priceIncrease(name: string, before: Usage, after: Usage, scale: number): StandbyCost {
-  const getIncrease = (unit: Unit): number => (after.get(unit) ?? 0) - (before.get(unit) ?? 0);
-  const items = Object.entries(unitPrices).map(([item, units]) => {
-    const parts = Object.entries(units).map(([unit, price]) => getIncrease(unit as Unit) * price);
-    return [item, scale * sum(parts)] as const;
-  });
-  return { name, items: Object.fromEntries(items), dollars: sum(items.map(([, value]) => value)) };
+  const items = priceUnits((unit) => scale * ((after.get(unit) ?? 0) - (before.get(unit) ?? 0)));
+  return { name, items, dollars: sum(Object.values(items)) };
 }

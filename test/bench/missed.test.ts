@@ -178,6 +178,7 @@ describe("missed floors:", () => {
             items: {},
             dollars: 2.5,
             atMost: { goal: 2, floor: 2.4 },
+            metricDollars: 0,
             latencyMs: { median: 1, p99: 1 },
           },
         ],

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { expect, test } from "vitest";
+import { priceCustomMetrics } from "../../bench/cost/output.ts";
 import { priceUsage } from "../../bench/cost/price-usage.ts";
 import { dollarsPerMillion, prices } from "../../bench/prices.ts";
 
@@ -40,6 +41,19 @@ test("stores only a row's last version, and adds a trace id to each log line", (
   const items = priceUsage({ ...noUsage, calls, output: ["x".repeat(946)] });
   expect(items["Audit storage"]).toBeCloseTo(0.25 / 2);
   expect(items["SpanMQ's logs and metrics"]).toBeCloseTo(0.5);
+});
+
+test("charges for read units, which grow with an item's size", () => {
+  const items = priceUsage({ ...noUsage, units: new Map([["readUnits", 52]]) });
+  expect(items["DynamoDB reads"]).toBeCloseTo(52 * 0.125);
+});
+
+test("charges once for each metric and set of dimension values", () => {
+  const metrics = { Dimensions: [["broker"], ["broker", "link"]], Metrics: [{ Name: "moved" }] };
+  const lines = ["a", "b", "a"].map((link) =>
+    JSON.stringify({ _aws: { CloudWatchMetrics: [metrics] }, broker: "us", link }),
+  );
+  expect(priceCustomMetrics([...lines, "a log line"])).toBeCloseTo(3 * 0.3);
 });
 
 test("adds the fair-queue surcharge to each call of a queue whose messages have a group", () => {
