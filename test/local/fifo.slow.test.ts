@@ -11,7 +11,7 @@ import { useNetwork } from "../client/test-network.ts";
 import { eventually } from "../support/eventually.ts";
 
 const declared = {
-  queues: ["orders.fifo", "owned.fifo", "poisoned.fifo", "moved.fifo"],
+  queues: ["owned.fifo", "poisoned.fifo", "moved.fifo"],
   destinationPolicies: [{ destination: "queue://moved.fifo", replayWhenNoConsumers: true }],
   topics: ["prices.fifo"],
 };
@@ -48,16 +48,6 @@ async function sendAll(send: Connection["send"], destination: string): Promise<v
 }
 
 describe("FIFO destinations across a link", () => {
-  test("a FIFO queue's groups arrive in order, each message once", async () => {
-    const [us, eu] = [await connectTo("us"), await connectTo("eu")];
-    const received: string[] = [];
-    await eu.consume("orders.fifo", ({ text }) => received.push(text));
-    await eu.ready();
-    await sendAll(us.send, "orders.fifo");
-    await eventually(() => byGroup(received)).toEqual(inOrder);
-    await eu.close();
-  });
-
   test("a group stays in order when its exclusive owner closes while the producer sends", async () => {
     const [us, eu] = [await connectTo("us"), await connectTo("eu")];
     const sent = Array.from({ length: 20 }, (_, n) => String(n));

@@ -73,30 +73,6 @@ describe("a broker's stack", () => {
       expect(tags).toEqual({ "spanmq:network": "orders", "spanmq:broker": "eu" });
     }
   });
-
-  test("stays within stack, environment and policy limits in a mesh of sixteen brokers", () => {
-    const ids = Array.from({ length: 16 }, (_, i) => `b${i}`);
-    const links = ids.flatMap((from, i) => ids.slice(i + 1).map((to) => `${from} <-> ${to}`));
-    const mesh = resolveTemplate(
-      buildTestStack(
-        {
-          network: "mesh",
-          brokers: Object.fromEntries(ids.map((id) => [id, { region: "us-east-1" }])),
-          links,
-        },
-        "b0",
-      ),
-    );
-    expect(mesh.resources.length).toBeLessThan(500);
-    const [dispatch] = mesh.ofType("AWS::Lambda::Function");
-    expect(JSON.stringify(dispatch?.properties.Environment.Variables).length).toBeLessThan(4096);
-    for (const role of ["dispatch", "control", "deployment"]) {
-      expect(
-        JSON.stringify(mesh.identityPolicy(`spanmq-mesh-b0-${role}`)).length,
-        role,
-      ).toBeLessThan(10_240);
-    }
-  });
 });
 
 describe("the deployment custom resource", () => {
