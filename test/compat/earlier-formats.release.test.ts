@@ -18,10 +18,10 @@ describe("reading the rows and queues that format 3 added", () => {
   testLaterStoredState(formatCommits[3], { bodies, newIdsAt: "mesh on c" });
 });
 
-describe("reading state that 0.3 stored", () => {
-  testStoredState(releases["0.3"]);
+describe.each(["0.1", "0.2"] as const)("reading state that %s stored", (version) => {
+  testStoredState(releases[version]);
 });
 
-describe("reading the formats of 0.2 as 0.3 stored them", () => {
-  testLaterStoredState(releases["0.3"]);
+describe("reading the formats that 0.2 added", () => {
+  testLaterStoredState(releases["0.2"]);
 });

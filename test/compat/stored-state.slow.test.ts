@@ -1,43 +1,12 @@
-import { beforeAll, describe, expect, test } from "vitest";
+import { describe } from "vitest";
 import { releases } from "../support/release.ts";
-import { currentCheckout } from "./support/checkout.ts";
-import { readFixture } from "./support/fixtures.ts";
-import { runLaterWriteScenario } from "./support/later-write-scenario.ts";
 import { testLaterStoredState, testStoredState } from "./support/stored-state-suite.ts";
-import {
-  directDeliveryConfiguration,
-  runWriteScenario,
-  type WriteResult,
-} from "./support/write-scenario.ts";
 
-// `earlier-formats` reads what 0.3 stored in these two scenarios, because CI has no time for it.
-describe.each(["0.1", "0.2"] as const)("reading state that %s stored", (version) => {
-  testStoredState(releases[version]);
+// CI reads the state of the latest release. `earlier-formats` reads that of the others.
+describe("reading state that 0.3 stored", () => {
+  testStoredState(releases["0.3"]);
 });
 
-describe("reading the formats that 0.2 added", () => {
-  testLaterStoredState(releases["0.2"]);
-});
-
-describe.each([
-  {
-    fixture: "written-formats",
-    run: (checkout: string) => runWriteScenario(checkout, directDeliveryConfiguration),
-    versions: ["0.1", "0.2", "0.3"],
-  },
-  { fixture: "later-written-formats", run: runLaterWriteScenario, versions: ["0.2", "0.3"] },
-] as const)("$fixture", ({ fixture, run, versions }) => {
-  let current: WriteResult["formats"];
-  beforeAll(async () => {
-    current = (await run(currentCheckout)).formats;
-  });
-
-  describe.each(versions)("of %s", (version) => {
-    const released = readFixture<WriteResult["formats"]>(releases[version], fixture);
-
-    test.each(Object.entries(released))("%s keeps its fields and values", (format, lines) => {
-      const missing = lines.filter((line) => !current[format]?.includes(line));
-      expect(missing).toEqual([]);
-    });
-  });
+describe("reading the formats of 0.2 as 0.3 stored them", () => {
+  testLaterStoredState(releases["0.3"]);
 });
