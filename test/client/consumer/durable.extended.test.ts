@@ -50,52 +50,65 @@ describe("a durable subscription", () => {
     await eventually(() => texts.toSorted()).toEqual(["abroad", "here", "now"]);
   });
 
-  test("reports the copy at the broker that its subscriber left, and moves it", async () => {
-    const [us, eu] = [await connectTo("us"), await connectAsBilling("eu")];
-    const { subscriber } = await subscribe(eu, "moves", "moved");
-    await subscriber.close();
-    const bodies = ["0", "1", "2", "3", "4"];
-    for (const body of bodies) await us.publish("moves", body);
-    const admin = await connectAdmin({ network: "test", broker: "us", env: env("us") });
-    const listDurables = async () =>
-      (await admin.listDurables({ destination: "topic://moves" })).items;
-    await eventually(listDurables).toMatchObject([{ state: "offline", depth: { waiting: 5 } }]);
+  test.runIf(runsReleaseTests)(
+    "reports the copy at the broker that its subscriber left, and moves it",
+    async () => {
+      const [us, eu] = [await connectTo("us"), await connectAsBilling("eu")];
+      const { subscriber } = await subscribe(eu, "moves", "moved");
+      await subscriber.close();
+      const bodies = ["0", "1", "2", "3", "4"];
+      for (const body of bodies) await us.publish("moves", body);
+      const admin = await connectAdmin({ network: "test", broker: "us", env: env("us") });
+      const listDurables = async () =>
+        (await admin.listDurables({ destination: "topic://moves" })).items;
+      await eventually(listDurables).toMatchObject([{ state: "offline", depth: { waiting: 5 } }]);
 
-    const problems: Error[] = [];
-    const { texts } = await subscribe(await connectTo("us", problems, "billing"), "moves", "moved");
-    expect(problems).toMatchObject([{ code: "DURABLE_LEFT_BEHIND", broker: "eu", messages: 5 }]);
-    expect(problems[0]?.message).toContain("spanmq durable move --from eu --to us billing moved");
+      const problems: Error[] = [];
+      const { texts } = await subscribe(
+        await connectTo("us", problems, "billing"),
+        "moves",
+        "moved",
+      );
+      expect(problems).toMatchObject([{ code: "DURABLE_LEFT_BEHIND", broker: "eu", messages: 5 }]);
+      expect(problems[0]?.message).toContain("spanmq durable move --from eu --to us billing moved");
 
-    const request = { clientID: "billing", subscriptionName: "moved", settleMs: 0 };
-    await expect(admin.moveDurable({ ...request, from: "us", to: "eu" })).rejects.toMatchObject({
-      code: "SUBSCRIPTION_IN_USE",
-    });
-    expect(await admin.moveDurable({ ...request, from: "eu", to: "us" })).toEqual({ moved: 5 });
-    await eventually(() => texts.toSorted()).toEqual(bodies);
-    expect(await listDurables()).toMatchObject([{ broker: "us" }]);
-  });
+      const request = { clientID: "billing", subscriptionName: "moved", settleMs: 0 };
+      await expect(admin.moveDurable({ ...request, from: "us", to: "eu" })).rejects.toMatchObject({
+        code: "SUBSCRIPTION_IN_USE",
+      });
+      expect(await admin.moveDurable({ ...request, from: "eu", to: "us" })).toEqual({ moved: 5 });
+      await eventually(() => texts.toSorted()).toEqual(bodies);
+      expect(await listDurables()).toMatchObject([{ broker: "us" }]);
+    },
+  );
 
-  test("rejects a second subscriber until the first has closed", async () => {
-    const [first, second] = [await connectAsBilling("eu"), await connectAsBilling("eu")];
-    const { subscriber } = await subscribe(first, "rates", "owner");
-    await expect(subscribe(second, "rates", "owner")).rejects.toThrow(
-      `durable subscription owner of client billing is in use by connection ${first.id}: close its subscriber first`,
-    );
-    await subscriber.close();
-    const { texts } = await subscribe(second, "rates", "owner");
-    await first.publish("rates", "m");
-    await eventually(() => texts).toEqual(["m"]);
-  });
+  test.runIf(runsReleaseTests)(
+    "rejects a second subscriber until the first has closed",
+    async () => {
+      const [first, second] = [await connectAsBilling("eu"), await connectAsBilling("eu")];
+      const { subscriber } = await subscribe(first, "rates", "owner");
+      await expect(subscribe(second, "rates", "owner")).rejects.toThrow(
+        `durable subscription owner of client billing is in use by connection ${first.id}: close its subscriber first`,
+      );
+      await subscriber.close();
+      const { texts } = await subscribe(second, "rates", "owner");
+      await first.publish("rates", "m");
+      await eventually(() => texts).toEqual(["m"]);
+    },
+  );
 
-  test("keeps its backlog when it was stored under a capitalised scheme", async () => {
-    const eu = await connectAsBilling("eu");
-    await (await subscribe(eu, "topic://Topic://legacy", "legacy")).subscriber.close();
-    await eu.publish("topic://Topic://legacy", "kept");
-    const { texts } = await subscribe(eu, "Topic://legacy", "legacy");
-    await eventually(() => texts).toEqual(["kept"]);
-  });
+  test.runIf(runsReleaseTests)(
+    "keeps its backlog when it was stored under a capitalised scheme",
+    async () => {
+      const eu = await connectAsBilling("eu");
+      await (await subscribe(eu, "topic://Topic://legacy", "legacy")).subscriber.close();
+      await eu.publish("topic://Topic://legacy", "kept");
+      const { texts } = await subscribe(eu, "Topic://legacy", "legacy");
+      await eventually(() => texts).toEqual(["kept"]);
+    },
+  );
 
-  test("is recreated when its topic changes", async () => {
+  test.runIf(runsReleaseTests)("is recreated when its topic changes", async () => {
     const eu = await connectAsBilling("eu");
     await (await subscribe(eu, "old", "moving")).subscriber.close();
     await eu.publish("old", "lost");
@@ -104,19 +117,22 @@ describe("a durable subscription", () => {
     await eventually(() => texts).toEqual(["m"]);
   });
 
-  test("can be unsubscribed only after its subscriber has closed", async () => {
-    const eu = await connectAsBilling("eu");
-    const { subscriber } = await subscribe(eu, "news", "reader");
-    await expect(eu.unsubscribe("reader")).rejects.toThrow(
-      `in use by connection ${eu.id}: close its subscriber first`,
-    );
-    await subscriber.close();
-    await eu.publish("news", "gathered");
-    await eu.unsubscribe("reader");
-    await expect(eu.unsubscribe("reader")).rejects.toThrow(
-      "broker eu has no durable subscription reader of client billing",
-    );
-  });
+  test.runIf(runsReleaseTests)(
+    "can be unsubscribed only after its subscriber has closed",
+    async () => {
+      const eu = await connectAsBilling("eu");
+      const { subscriber } = await subscribe(eu, "news", "reader");
+      await expect(eu.unsubscribe("reader")).rejects.toThrow(
+        `in use by connection ${eu.id}: close its subscriber first`,
+      );
+      await subscriber.close();
+      await eu.publish("news", "gathered");
+      await eu.unsubscribe("reader");
+      await expect(eu.unsubscribe("reader")).rejects.toThrow(
+        "broker eu has no durable subscription reader of client billing",
+      );
+    },
+  );
 
   test.for([
     {

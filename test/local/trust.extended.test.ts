@@ -5,6 +5,7 @@ import { connect } from "../../client/index.ts";
 import { startNetwork } from "../../local/network.ts";
 import { getFunctionAccessKey } from "../../local/services/function-key.ts";
 import { eventually } from "../support/eventually.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 
 const region = "us-east-1";
 
@@ -54,27 +55,35 @@ test("with restrictCommands, the client and the admin API work, and a bare comma
   expect((await admin.listLinks()).items).toMatchObject([{ link, state: "stopped" }]);
 });
 
-test("with restrictConsumers, a durable subscriber receives its backlog and unsubscribes", async () => {
-  const network = await startNetwork({
-    network: "granted",
-    deployment: { restrictConsumers: true },
-    brokers: { us: { region, topics: ["a"] } },
-  });
-  onTestFinished(() => network.stop());
-  const env = network.environmentFor(region);
-  const connection = await connect({ network: "granted", broker: "us", env, clientID: "billing" });
-  onTestFinished(() => connection.close());
-  const first = await connection.subscribeDurable("a", "audit", () => {});
-  await connection.ready();
-  await first.close();
-  await connection.publish("a", "kept");
-  const bodies: unknown[] = [];
-  const second = await connection.subscribeDurable(
-    "a",
-    "audit",
-    ({ text }) => void bodies.push(text),
-  );
-  await eventually(() => bodies).toEqual(["kept"]);
-  await second.close();
-  await connection.unsubscribe("audit");
-});
+test.runIf(runsReleaseTests)(
+  "with restrictConsumers, a durable subscriber receives its backlog and unsubscribes",
+  async () => {
+    const network = await startNetwork({
+      network: "granted",
+      deployment: { restrictConsumers: true },
+      brokers: { us: { region, topics: ["a"] } },
+    });
+    onTestFinished(() => network.stop());
+    const env = network.environmentFor(region);
+    const connection = await connect({
+      network: "granted",
+      broker: "us",
+      env,
+      clientID: "billing",
+    });
+    onTestFinished(() => connection.close());
+    const first = await connection.subscribeDurable("a", "audit", () => {});
+    await connection.ready();
+    await first.close();
+    await connection.publish("a", "kept");
+    const bodies: unknown[] = [];
+    const second = await connection.subscribeDurable(
+      "a",
+      "audit",
+      ({ text }) => void bodies.push(text),
+    );
+    await eventually(() => bodies).toEqual(["kept"]);
+    await second.close();
+    await connection.unsubscribe("audit");
+  },
+);

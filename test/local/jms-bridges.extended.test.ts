@@ -12,6 +12,7 @@ import { connectAdmin } from "../../admin/index.ts";
 import { connect, type ReceivedMessage } from "../../client/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -320,46 +321,51 @@ test("six bridges among three topics in two regions deliver once to each", async
   }
 });
 
-test("a loop through a link, two topics and a queue delivers once to each topic", async () => {
-  const us = await connect({
-    network: "net",
-    broker: "us",
-    env: network.environmentFor("us-east-1"),
-  });
-  const eu = await connect({
-    network: "net",
-    broker: "eu",
-    env: network.environmentFor("eu-west-1"),
-  });
-  const received: string[] = [];
-  await us.subscribe("topic://linked", ({ text }) => void received.push(`${text} at us`));
-  await eu.subscribe("topic://linked", ({ text }) => void received.push(`${text} at eu`));
-  await us.subscribe("topic://hub", ({ text }) => void received.push(`${text} at hub`));
-  await Promise.all([us.ready(), eu.ready()]);
+test.runIf(runsReleaseTests)(
+  "a loop through a link, two topics and a queue delivers once to each topic",
+  async () => {
+    const us = await connect({
+      network: "net",
+      broker: "us",
+      env: network.environmentFor("us-east-1"),
+    });
+    const eu = await connect({
+      network: "net",
+      broker: "eu",
+      env: network.environmentFor("eu-west-1"),
+    });
+    const received: string[] = [];
+    await us.subscribe("topic://linked", ({ text }) => void received.push(`${text} at us`));
+    await eu.subscribe("topic://linked", ({ text }) => void received.push(`${text} at eu`));
+    await us.subscribe("topic://hub", ({ text }) => void received.push(`${text} at hub`));
+    await Promise.all([us.ready(), eu.ready()]);
 
-  await us.publish("topic://linked", "us");
-  await eu.publish("topic://linked", "eu");
-  await us.publish("topic://hub", "hub");
+    await us.publish("topic://linked", "us");
+    await eu.publish("topic://linked", "eu");
+    await us.publish("topic://hub", "hub");
 
-  const env = network.environmentFor("us-east-1");
-  const admin = await connectAdmin({ network: "net", broker: "us", env });
-  const bridges = await Promise.all(Object.keys(mixedRoutes).map((name) => admin.getBridge(name)));
-  async function countUnfinished() {
-    const statuses = await Promise.all(bridges.map((bridge) => bridge.status()));
-    // Each of the five bridges gets each message once, and sends it or drops it as an echo.
-    return statuses.filter(({ counters }) => counters.messageCount + counters.echoCount !== 3)
-      .length;
-  }
-  await eventually(countUnfinished).toBe(0);
-  const listExpected = (...texts: string[]) =>
-    texts.flatMap((text) => ["eu", "hub", "us"].map((at) => `${text} at ${at}`));
-  await eventually(() => received.toSorted()).toEqual(listExpected("eu", "hub", "us"));
+    const env = network.environmentFor("us-east-1");
+    const admin = await connectAdmin({ network: "net", broker: "us", env });
+    const bridges = await Promise.all(
+      Object.keys(mixedRoutes).map((name) => admin.getBridge(name)),
+    );
+    async function countUnfinished() {
+      const statuses = await Promise.all(bridges.map((bridge) => bridge.status()));
+      // Each of the five bridges gets each message once, and sends it or drops it as an echo.
+      return statuses.filter(({ counters }) => counters.messageCount + counters.echoCount !== 3)
+        .length;
+    }
+    await eventually(countUnfinished).toBe(0);
+    const listExpected = (...texts: string[]) =>
+      texts.flatMap((text) => ["eu", "hub", "us"].map((at) => `${text} at ${at}`));
+    await eventually(() => received.toSorted()).toEqual(listExpected("eu", "hub", "us"));
 
-  // The bridges alone reach every topic from us.
-  for (const { link } of (await admin.listLinks()).items) await admin.stopLink(link);
-  await us.publish("topic://linked", "without links");
-  await eventually(() => received.toSorted()).toEqual(
-    listExpected("eu", "hub", "us", "without links"),
-  );
-  await Promise.all([us.close(), eu.close()]);
-});
+    // The bridges alone reach every topic from us.
+    for (const { link } of (await admin.listLinks()).items) await admin.stopLink(link);
+    await us.publish("topic://linked", "without links");
+    await eventually(() => received.toSorted()).toEqual(
+      listExpected("eu", "hub", "us", "without links"),
+    );
+    await Promise.all([us.close(), eu.close()]);
+  },
+);

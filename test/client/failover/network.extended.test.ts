@@ -4,6 +4,7 @@ import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
 import { afterAll, expect, type TestContext, test } from "vitest";
 import { connect, type FailoverError } from "../../../client/index.ts";
 import { longWait } from "../../support/eventually.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import { numbered } from "../fake-broker.ts";
 import { useNetwork } from "../test-network.ts";
 import { startRegionProxy } from "./region-proxy.ts";
@@ -115,16 +116,19 @@ test.concurrent("on SIGTERM a worker finishes its message, and another region co
 });
 
 // This test comes last, because it moves the network's clock past the three-minute lease.
-test("after kill -9, another region consumes every message once the lease expires", async (context) => {
-  const worker = await startBusyWorker(context, "killed");
-  expect(await worker.kill("SIGKILL")).toEqual([null, "SIGKILL"]);
-  clockOffsetMs = 181_000;
-  const received: string[] = [];
-  await using us = await connectTo("us");
-  await us.consume("killed", ({ text }) => received.push(text));
-  await Promise.all(["eu", "us"].map((broker) => running().tickNow(broker)));
-  await eventually(context, () => received.toSorted()).toEqual(bodies);
-});
+test.runIf(runsReleaseTests)(
+  "after kill -9, another region consumes every message once the lease expires",
+  async (context) => {
+    const worker = await startBusyWorker(context, "killed");
+    expect(await worker.kill("SIGKILL")).toEqual([null, "SIGKILL"]);
+    clockOffsetMs = 181_000;
+    const received: string[] = [];
+    await using us = await connectTo("us");
+    await us.consume("killed", ({ text }) => received.push(text));
+    await Promise.all(["eu", "us"].map((broker) => running().tickNow(broker)));
+    await eventually(context, () => received.toSorted()).toEqual(bodies);
+  },
+);
 
 /** Opens a connection that prefers eu, which it reaches through a proxy. */
 async function connectThroughProxy(context: TestContext, { startsDown = false } = {}) {

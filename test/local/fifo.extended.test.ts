@@ -9,6 +9,7 @@ import { countQueueMessages } from "../../aws/sqs/depths.ts";
 import type { Connection } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
 import { eventually } from "../support/eventually.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 
 const declared = {
   queues: ["owned.fifo", "poisoned.fifo", "moved.fifo"],
@@ -48,66 +49,72 @@ async function sendAll(send: Connection["send"], destination: string): Promise<v
 }
 
 describe("FIFO destinations across a link", () => {
-  test("a group stays in order when its exclusive owner closes while the producer sends", async () => {
-    const [us, eu] = [await connectTo("us"), await connectTo("eu")];
-    const sent = Array.from({ length: 20 }, (_, n) => String(n));
-    const send = async (texts: readonly string[]) => {
-      for (const text of texts) await us.send("owned.fifo", text, { groupId: "g" });
-    };
-    const handled: string[] = [];
-    const third = Promise.withResolvers<void>();
-    const closing = Promise.withResolvers<void>();
-    const owner = await eu.consume(
-      "owned.fifo",
-      async ({ text }) => {
-        if (handled.push(text) < 3) return;
-        third.resolve();
-        await closing.promise;
-      },
-      { exclusive: true, priority: 1 },
-    );
-    await eu.consume("owned.fifo", ({ text }) => handled.push(text), { exclusive: true });
-    await eu.ready();
-    await Promise.all([send(sent.slice(0, 10)), third.promise]);
-    const closed = owner.close();
-    closing.resolve();
-    await Promise.all([closed, send(sent.slice(10))]);
-    await eventually(() => handled).toEqual(sent);
-    await eu.close();
-  });
-
-  test("a consumer with default options does not read a backlog ahead of a peer's earlier messages", async () => {
-    const [us, eu] = [await connectTo("us"), await connectTo("eu")];
-    const sent = Array.from({ length: 20 }, (_, n) => String(n));
-    const handled: string[] = [];
-    const closing = Promise.withResolvers<void>();
-    const former = await eu.consume("moved.fifo", async ({ text }) => {
-      handled.push(text);
-      await closing.promise;
-    });
-    await eu.ready();
-    for (const text of sent.slice(0, 10)) await us.send("moved.fifo", text, { groupId: "g" });
-    const ingress = "http://sqs/000000000000/spanmq-test-us-sys-ingress.fifo";
-    await eventually(() => countQueueMessages(clients("us").sqs, ingress)).toBe(0);
-    await eventually(() => handled).toEqual(["0"]);
-    // These stand for the part of a backlog that has not crossed the link yet.
-    for (const text of sent.slice(10))
-      await clients("us").sqs.send(
-        new SendMessageCommand({
-          QueueUrl: "http://sqs/000000000000/spanmq-test-us-q-moved.fifo",
-          MessageBody: text,
-          MessageGroupId: "g",
-          MessageDeduplicationId: text,
-        }),
+  test.runIf(runsReleaseTests)(
+    "a group stays in order when its exclusive owner closes while the producer sends",
+    async () => {
+      const [us, eu] = [await connectTo("us"), await connectTo("eu")];
+      const sent = Array.from({ length: 20 }, (_, n) => String(n));
+      const send = async (texts: readonly string[]) => {
+        for (const text of texts) await us.send("owned.fifo", text, { groupId: "g" });
+      };
+      const handled: string[] = [];
+      const third = Promise.withResolvers<void>();
+      const closing = Promise.withResolvers<void>();
+      const owner = await eu.consume(
+        "owned.fifo",
+        async ({ text }) => {
+          if (handled.push(text) < 3) return;
+          third.resolve();
+          await closing.promise;
+        },
+        { exclusive: true, priority: 1 },
       );
-    const closed = former.close();
-    closing.resolve();
-    await closed;
-    await us.consume("moved.fifo", ({ text }) => handled.push(text));
-    await eventually(() => handled.length).toBe(sent.length);
-    expect(handled).toEqual(sent);
-    await Promise.all([us.close(), eu.close()]);
-  });
+      await eu.consume("owned.fifo", ({ text }) => handled.push(text), { exclusive: true });
+      await eu.ready();
+      await Promise.all([send(sent.slice(0, 10)), third.promise]);
+      const closed = owner.close();
+      closing.resolve();
+      await Promise.all([closed, send(sent.slice(10))]);
+      await eventually(() => handled).toEqual(sent);
+      await eu.close();
+    },
+  );
+
+  test.runIf(runsReleaseTests)(
+    "a consumer with default options does not read a backlog ahead of a peer's earlier messages",
+    async () => {
+      const [us, eu] = [await connectTo("us"), await connectTo("eu")];
+      const sent = Array.from({ length: 20 }, (_, n) => String(n));
+      const handled: string[] = [];
+      const closing = Promise.withResolvers<void>();
+      const former = await eu.consume("moved.fifo", async ({ text }) => {
+        handled.push(text);
+        await closing.promise;
+      });
+      await eu.ready();
+      for (const text of sent.slice(0, 10)) await us.send("moved.fifo", text, { groupId: "g" });
+      const ingress = "http://sqs/000000000000/spanmq-test-us-sys-ingress.fifo";
+      await eventually(() => countQueueMessages(clients("us").sqs, ingress)).toBe(0);
+      await eventually(() => handled).toEqual(["0"]);
+      // These stand for the part of a backlog that has not crossed the link yet.
+      for (const text of sent.slice(10))
+        await clients("us").sqs.send(
+          new SendMessageCommand({
+            QueueUrl: "http://sqs/000000000000/spanmq-test-us-q-moved.fifo",
+            MessageBody: text,
+            MessageGroupId: "g",
+            MessageDeduplicationId: text,
+          }),
+        );
+      const closed = former.close();
+      closing.resolve();
+      await closed;
+      await us.consume("moved.fifo", ({ text }) => handled.push(text));
+      await eventually(() => handled.length).toBe(sent.length);
+      expect(handled).toEqual(sent);
+      await Promise.all([us.close(), eu.close()]);
+    },
+  );
 
   test("a FIFO topic's groups reach local and remote subscribers in order, each message once", async () => {
     const [us, eu] = [await connectTo("us"), await connectTo("eu")];

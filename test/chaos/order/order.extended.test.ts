@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import { traceOrderScenario } from "./command.ts";
 import { runOrderScenario } from "./scenario.ts";
 
@@ -19,13 +20,16 @@ test("a FIFO topic delivers every group in order to its durable subscribers unde
   expect(await listViolations([3, 6, 9, 12, 36])).toEqual([]);
 });
 
-test("a seed repeats its run", async () => {
+test.runIf(runsReleaseTests)("a seed repeats its run", async () => {
   expect(await runOrderScenario(1)).toEqual(await runOrderScenario(1));
 });
 
-test("a trace follows a message to its consumer, among the incidents", async () => {
-  const lines = await traceOrderScenario(1, [0]);
-  expect(lines).toContainEqual(expect.stringMatching(/consumer receives from .*\/0 /));
-  expect(lines).toContainEqual(expect.stringContaining("# faults end"));
-  expect(lines).not.toContainEqual(expect.stringMatching(/consumer receives from .*\/1 /));
-});
+test.runIf(runsReleaseTests)(
+  "a trace follows a message to its consumer, among the incidents",
+  async () => {
+    const lines = await traceOrderScenario(1, [0]);
+    expect(lines).toContainEqual(expect.stringMatching(/consumer receives from .*\/0 /));
+    expect(lines).toContainEqual(expect.stringContaining("# faults end"));
+    expect(lines).not.toContainEqual(expect.stringMatching(/consumer receives from .*\/1 /));
+  },
+);
