@@ -56,11 +56,15 @@ export function addStatusCommand(program: Command): void {
 
 async function runStatus(flags: StatusFlags, command: Command): Promise<void> {
   const admin = await openAdmin(flags);
-  const status = await admin.status({ ...getBrokerFilter(command), maxQueues: flags.maxQueues });
+  const filter = getBrokerFilter(command);
+  const status = await admin.status({ ...filter, maxQueues: flags.maxQueues });
   const { network, problems, healthy } = status;
   const passes = flags.strict ? problems.length === 0 : healthy;
   const warnings = problems.length > 0 ? `, with ${pluralize(problems.length, "warning")}` : "";
-  const verdict = passes ? `Network ${network} is healthy${warnings}.` : "";
+  const ending = filter.broker
+    ? ` at ${filter.broker}${warnings}. The other brokers were not checked.`
+    : `${warnings}.`;
+  const verdict = passes ? `Network ${network} is healthy${ending}` : "";
   const sections = [...formatTables(status), formatProblems(status, admin, flags), verdict];
   print(flags.json ? toJson(status) : sections.filter(Boolean).join("\n\n"));
   if (passes) return;

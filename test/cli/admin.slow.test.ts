@@ -71,6 +71,10 @@ test("reports a healthy network as plain JSON", async () => {
   expect(JSON.parse(JSON.stringify(status))).toStrictEqual(status);
 });
 
+test("says that only one broker was checked", async () => {
+  expect((await run("status --broker eu")).stdout).toMatch(/is healthy at eu\. The other brokers/);
+});
+
 describe.concurrent("an operator", () => {
   test("finds a stopped link and starts it with the suggested command", async ({ expect }) => {
     const received: string[] = [];
