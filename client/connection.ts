@@ -74,7 +74,8 @@ export function createConnectionParts(
       consume: (queue, handler) => connection.consume(queue, handler),
       async send(method, destination, body, options, getReplyTo) {
         const replyTo = await getReplyTo({ context, inbox });
-        return trackCall(() => produce(method, destination, body, { ...options, replyTo }));
+        // A request does not linger, because its timeout is already running.
+        return trackCall(() => produce(method, destination, body, { ...options, replyTo }, 0));
       },
     },
     context.onProblem,
@@ -121,8 +122,9 @@ export function createConnectionParts(
     destination: string,
     body: string | Uint8Array,
     options: SendOptions,
+    lingerMs: number | undefined = context.lingerMs,
   ): Promise<string> {
-    const linger = startLinger(context.lingerMs, closing.signal);
+    const linger = startLinger(lingerMs, options.timeToLive, closing.signal);
     const submission = await producer[method](destination, body, options, linger);
     return submission.complete(options);
   }

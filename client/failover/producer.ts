@@ -51,7 +51,12 @@ export class FailoverProducer {
     // The caller may reuse its buffer and properties while the message waits for a broker.
     const bodyCopy = snapshotBody(body);
     const optionsCopy = { ...options, properties: { ...options.properties } };
-    const linger = startLinger(this.#lingerMs, this.#flush.signal);
+    // A request does not linger, because its timeout is already running.
+    const linger = startLinger(
+      getReplyTo ? 0 : this.#lingerMs,
+      options.timeToLive,
+      this.#flush.signal,
+    );
     const deliver = () =>
       this.#deliver(destination, getReplyTo, (session, replyTo) =>
         session.submit(

@@ -16,9 +16,15 @@ export interface Linger {
   readonly flush: AbortSignal;
 }
 
-export function startLinger(lingerMs: number | undefined, flush: AbortSignal): Linger | undefined {
+/** A message uses at most a tenth of its time to live, so that it does not leave expired. */
+export function startLinger(
+  lingerMs: number | undefined,
+  timeToLive: number | undefined,
+  flush: AbortSignal,
+): Linger | undefined {
   if (!lingerMs || flush.aborted) return undefined;
-  return { endsAt: performance.now() + lingerMs, flush };
+  const waitMs = timeToLive ? Math.min(lingerMs, Number(timeToLive) / 10) : lingerMs;
+  return { endsAt: performance.now() + waitMs, flush };
 }
 
 /** Holds back one batch, until the earliest end of its messages' linger times. */

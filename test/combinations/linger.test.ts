@@ -102,12 +102,21 @@ describe.for([
     expect(received).toEqual(numbered(5));
   });
 
-  test("batches requests and their replies", async () => {
+  test("sends requests at once, and batches their replies", async () => {
     const { connection, sendApart } = await start();
     await connection.consume("jobs", (request) => connection.reply(request, request.text));
+    await sendApart(1, (body) => connection.request("jobs", body));
     const { results, calls } = await sendApart(3, (body) => connection.request("jobs", body));
     expect(results.map(({ text }) => text)).toEqual(numbered(3));
-    expect(calls).toMatchObject([{ size: 3 }, { size: 3 }]);
+    expect(calls).toMatchObject([{ at: 0 }, { at: 10 }, { at: 20 }, { size: 3 }]);
+  });
+
+  test("uses at most a tenth of a message's time to live", async () => {
+    const { connection, sendApart } = await start();
+    const { calls } = await sendApart(1, (body) =>
+      connection.send("jobs", body, { timeToLive: 500 }),
+    );
+    expect(calls).toMatchObject([{ at: 50 }]);
   });
 
   test("sends a batch that has no room for the next message, and the rest on close()", async () => {
