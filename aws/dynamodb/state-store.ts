@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { DeleteItemCommand, PutItemCommand } from "@aws-sdk/client-dynamodb";
 import { withBrokerSummary } from "../../core/broker/state/broker-summary.ts";
 import type { StateStore } from "../../core/ports/state.ts";
@@ -42,7 +43,7 @@ export function createDynamoStateStore(
       return putRecord(options, key, value, expectedRevision);
     },
   };
-  return withBrokerSummary(store, sha256, options.now);
+  return withBrokerSummary(store, sha256, options.now, sleep);
 }
 
 async function putRecord(

@@ -47,7 +47,10 @@ export async function simulateCounted(
 /** Opens a broker's tables as a new process does. */
 export function openTables(ports: ControlPorts, count: Count): TablePorts {
   const tables = countedTables(ports, count);
-  return { ...tables, stateStore: withBrokerSummary(tables.stateStore, sha256, ports.clock) };
+  return {
+    ...tables,
+    stateStore: withBrokerSummary(tables.stateStore, sha256, ports.clock, async () => {}),
+  };
 }
 
 /** A real deployment stores the features, but the simulator's leaves them out. */

@@ -9,6 +9,16 @@ export const summaryLifetimeMs = 150_000;
 /** A record up to this length costs one read unit. Writers of all versions must agree on it. */
 const maxUnsummarisedLength = 3_900;
 const maxAttempts = 10;
+/** A reader's waits for a withdrawn summary. Its writer needs two calls to publish the next. */
+const publishWaitsMs = [25, 75, 200];
+const maxLoadPauseMs = 30_000;
+const noSummary: Stored<BrokerSummary> = {
+  id: "summary",
+  revision: 0,
+  value: { recordRevision: 0, expiresAt: 0 },
+};
+
+type Sleep = (ms: number) => Promise<unknown>;
 
 /**
  * Makes a large broker record as cheap to read as a small one, and as consistent. DynamoDB charges
@@ -24,8 +34,13 @@ const maxAttempts = 10;
  * Versions up to 0.3 write only the record. A summary therefore starts once their last invocation
  * has ended, and expires after a rollback to them.
  */
-export function withBrokerSummary(store: StateStore, hash: Hash, now: () => number): StateStore {
-  const broker = new SummarisedRecord(store, hash, now);
+export function withBrokerSummary(
+  store: StateStore,
+  hash: Hash,
+  now: () => number,
+  sleep: Sleep,
+): StateStore {
+  const broker = new SummarisedRecord(store, hash, now, sleep);
   const read = (...key: Parameters<StateStore["read"]>) =>
     key[0] === "broker" ? broker.read() : store.read(...key);
   return {
@@ -50,28 +65,61 @@ class SummarisedRecord {
   readonly #store: StateStore;
   readonly #hash: Hash;
   readonly #now: () => number;
+  readonly #sleep: Sleep;
   /** The record as this process last loaded or wrote it. */
   #known: KnownRecord | undefined;
+  /** The row revision of a withdrawal that this process has already waited for. */
+  #awaitedRevision: number | undefined;
+  #failedLoads: { count: number; retryAt: number; error: unknown } | undefined;
 
-  constructor(store: StateStore, hash: Hash, now: () => number) {
+  constructor(store: StateStore, hash: Hash, now: () => number, sleep: Sleep) {
     this.#store = store;
     this.#hash = hash;
     this.#now = now;
+    this.#sleep = sleep;
   }
 
   async read(): Promise<Stored<BrokerRecord> | undefined> {
     const known = this.#known;
     if (known?.content) {
-      const summary = (await brokerSummaryRow(this.#store).read())?.value;
+      const summary = await this.#readSummary();
       if (summary?.content?.digest === known.content.digest && this.#now() < summary.expiresAt) {
         const { config, keys, peerKeys } = known.record;
         const value = { config, keys, peerKeys, ...summary.content.fields };
         return { id: "broker", value, revision: summary.recordRevision };
       }
     }
-    const stored = await brokerRow(this.#store).read();
+    const stored = await (known?.content ? this.#loadWithBackOff() : brokerRow(this.#store).read());
     if (stored) this.#remember(stored.value, stored.revision);
     return stored;
+  }
+
+  async #readSummary(): Promise<BrokerSummary | undefined> {
+    const row = brokerSummaryRow(this.#store);
+    let stored = await row.read();
+    for (const waitMs of publishWaitsMs) {
+      if (!stored || stored.value.content || stored.revision === this.#awaitedRevision) break;
+      await this.#sleep(waitMs);
+      stored = await row.read();
+    }
+    this.#awaitedRevision = stored?.revision;
+    return stored?.value;
+  }
+
+  /** Readers that kept a large record throttled would also keep the tick from repairing its summary. */
+  async #loadWithBackOff(): Promise<Stored<BrokerRecord> | undefined> {
+    const failed = this.#failedLoads;
+    if (failed && this.#now() < failed.retryAt) throw failed.error;
+    try {
+      const stored = await brokerRow(this.#store).read();
+      this.#failedLoads = undefined;
+      return stored;
+    } catch (error) {
+      const count = failed?.count ?? 0;
+      const pauseMs = Math.min(maxLoadPauseMs, (2 ** count - 1) * 1_000);
+      this.#failedLoads = { count: count + 1, retryAt: this.#now() + pauseMs, error };
+      throw error;
+    }
   }
 
   async write(
@@ -79,24 +127,31 @@ class SummarisedRecord {
     expectedRevision: number,
   ): Promise<number | "conflict"> {
     // Only a tick extends a summary's life. A new broker has no writers of an older version.
-    const expiresAt =
-      expectedRevision === 0
-        ? this.#now() + summaryLifetimeMs
-        : await this.#withdrawSummary(expectedRevision);
-    return this.#writeAndPublish(record, expectedRevision, expiresAt);
+    if (expectedRevision === 0)
+      return this.#writeAndPublish(record, 0, this.#now() + summaryLifetimeMs);
+    const withdrawn = await this.#withdrawSummary(expectedRevision);
+    return this.#writeAndPublish(
+      record,
+      expectedRevision,
+      withdrawn?.value.expiresAt ?? 0,
+      withdrawn,
+    );
   }
 
   async #writeAndPublish(
     record: BrokerRecord | undefined,
     expectedRevision: number,
     expiresAt: number,
+    withdrawn?: Stored<BrokerSummary>,
   ): Promise<number | "conflict"> {
     const revision = await this.#store.write("broker", "", "broker", record, expectedRevision);
     if (revision === "conflict" || !record) return revision;
     const { content } = this.#remember(record, revision);
     if (content) {
       // The write has succeeded. If this call fails, the next tick publishes the summary.
-      await this.#advanceSummary(revision, () => ({ content, expiresAt })).catch(() => undefined);
+      await this.#advanceSummary(revision, () => ({ content, expiresAt }), withdrawn).catch(
+        () => undefined,
+      );
     }
     return revision;
   }
@@ -108,6 +163,7 @@ class SummarisedRecord {
     const stored = await brokerRow(this.#store).read();
     if (!stored) return;
     const { record, revision, content } = this.#remember(stored.value, stored.revision);
+    // `version` is the time of the deployment, and `countSettleMs` outlasts any earlier invocation.
     const mayHaveOldWriters = now < record.version + (record.countSettleMs ?? 0);
     const extend = (expiresAt: number): number =>
       mayHaveOldWriters && expiresAt <= now ? expiresAt : now + summaryLifetimeMs;
@@ -116,29 +172,37 @@ class SummarisedRecord {
       expiresAt: extend(expiresAt),
     }));
     // A writer has withdrawn this revision, and may have crashed. Only a new one can be published.
-    if (summary.recordRevision > revision)
-      await this.#writeAndPublish(record, revision, extend(summary.expiresAt));
+    if (summary.value.recordRevision > revision)
+      await this.#writeAndPublish(record, revision, extend(summary.value.expiresAt), summary);
   }
 
-  /** Ensures that this revision has no summary from now on. Returns the summary's expiry. */
-  async #withdrawSummary(revision: number): Promise<number> {
-    if (this.#known?.revision === revision && !this.#known.content) return 0;
+  /** Ensures that this revision has no summary from now on. */
+  async #withdrawSummary(revision: number): Promise<Stored<BrokerSummary> | undefined> {
+    if (this.#known?.revision === revision && !this.#known.content) return undefined;
     // The writer of the next revision may already have published it.
     const withdraw: SummaryChange = (expiresAt, storedRevision) =>
       storedRevision > revision ? undefined : { expiresAt };
-    return (await this.#advanceSummary(revision + 1, withdraw)).expiresAt;
+    return this.#advanceSummary(revision + 1, withdraw);
   }
 
-  /** Changes the summary unless it belongs to a later revision. Returns the one that is stored. */
-  async #advanceSummary(recordRevision: number, change: SummaryChange): Promise<BrokerSummary> {
+  /**
+   * Changes the summary unless it belongs to a later revision. Returns the one that is stored.
+   *
+   * @param expected Saves the first read, which could be throttled.
+   */
+  async #advanceSummary(
+    recordRevision: number,
+    change: SummaryChange,
+    expected?: Stored<BrokerSummary>,
+  ): Promise<Stored<BrokerSummary>> {
     const row = brokerSummaryRow(this.#store);
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const stored = await row.read();
-      const current = stored?.value ?? { recordRevision: 0, expiresAt: 0 };
-      const changed = change(current.expiresAt, current.recordRevision);
-      if (!changed || current.recordRevision > recordRevision) return current;
-      const summary = { recordRevision, ...changed };
-      if ((await row.tryWrite(summary, stored)) !== "conflict") return summary;
+      const stored = attempt === 1 && expected ? expected : ((await row.read()) ?? noSummary);
+      const changed = change(stored.value.expiresAt, stored.value.recordRevision);
+      if (!changed || stored.value.recordRevision > recordRevision) return stored;
+      const value = { recordRevision, ...changed };
+      const revision = await row.tryWrite(value, stored);
+      if (revision !== "conflict") return { ...stored, value, revision };
     }
     throw new ConflictError("broker summary");
   }

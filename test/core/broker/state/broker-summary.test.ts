@@ -21,7 +21,7 @@ const [small, large, larger] = [100, 5_000, 6_000].map(
 /** `table` behaves like a version without summaries. Each `open` is another process. */
 async function deploy(fields: Partial<BrokerRecord> = {}) {
   const table = createMemoryStateStore();
-  const clock = { now: 1_000_000 };
+  const clock = { now: 1_000_000, sleep: async (): Promise<unknown> => undefined };
   const calls: string[] = [];
 
   function open(beforeCall: (call: string) => unknown = (call) => calls.push(call)): StateStore {
@@ -36,7 +36,12 @@ async function deploy(fields: Partial<BrokerRecord> = {}) {
         return table.write(kind, ...rest);
       },
     };
-    return withBrokerSummary(observed, sha256, () => clock.now);
+    return withBrokerSummary(
+      observed,
+      sha256,
+      () => clock.now,
+      () => clock.sleep(),
+    );
   }
 
   const record = { config: large, version: 0, features: brokerFeatures, countSettleMs, ...fields };
@@ -128,6 +133,47 @@ test("leaves the record unchanged if its summary cannot be withdrawn", async () 
   const writer = open((call) => call === "write summary" && Promise.reject(new Error("throttled")));
   await expect(change(writer, { closing: 1 })).rejects.toThrow("throttled");
   expect(await readBrokerRecord(table)).not.toHaveProperty("closing");
+});
+
+test("a reader waits for a write that is under way, and does not load the record", async () => {
+  const { open, clock, checkRead } = await deploy();
+  const gate = Promise.withResolvers<void>();
+  const writing = change(
+    open((call) => call === "write broker" && gate.promise),
+    { closing: 1 },
+  );
+  await new Promise(setImmediate);
+  clock.sleep = () => Promise.all([gate.resolve(), writing]);
+  expect(await checkRead()).toEqual(["read summary", "read summary"]);
+});
+
+test("a reader waits only once for a writer that crashed", async () => {
+  const { open, checkRead } = await deploy();
+  const writer = open((call) => call === "write broker" && Promise.reject(new Error("crash")));
+  await expect(change(writer, { closing: 1 })).rejects.toThrow("crash");
+  await checkRead();
+  expect(await checkRead()).toEqual(["read summary", "read broker"]);
+});
+
+test("a writer publishes the summary without a read, which readers may have throttled", async () => {
+  const { open, calls } = await deploy();
+  await change(open(), { closing: 1 });
+  expect(calls.slice(-3)).toEqual(["write summary", "write broker", "write summary"]);
+});
+
+test("a reader backs off from a throttled record, and resumes as soon as there is a summary", async () => {
+  const { open, clock } = await deploy();
+  let loads = 0;
+  const reader = open(
+    (call) => call === "read broker" && loads++ > 0 && Promise.reject(new Error("throttled")),
+  );
+  await readBrokerRecord(reader);
+  clock.now += summaryLifetimeMs;
+  for (let second = 0; second < 60; second += 1, clock.now += 1_000)
+    await expect(readBrokerRecord(reader)).rejects.toThrow("throttled");
+  expect(loads).toBeLessThan(10);
+  await tick(open());
+  expect(await readBrokerRecord(reader)).toMatchObject({ config: large });
 });
 
 describe("with versions that write only the record", () => {
