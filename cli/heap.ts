@@ -1,4 +1,5 @@
-import { setFlagsFromString } from "node:v8";
+import { PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 /**
  * A bridge or gateway holds little data but allocates quickly, so V8 would keep about 100 MB of
@@ -7,4 +8,18 @@ import { setFlagsFromString } from "node:v8";
 export function limitHeapGrowth(): void {
   setFlagsFromString("--semi-space-growth-factor=1");
   setFlagsFromString("--heap-growing-percent=50");
+}
+
+/**
+ * Lets the young generation grow to `maxBytes`, after `limitHeapGrowth`. V8 shrinks it to 1 MB in
+ * a quiet period. At that size, each message in flight outlives it and needs a full collection.
+ * `--max-semi-space-size` would do the same, but has no effect once the process has started.
+ */
+export function allowYoungGeneration(maxBytes: number): void {
+  new PerformanceObserver(() => {
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    if (!young) return;
+    const canDouble = 2 * (young.space_used_size + young.space_available_size) <= maxBytes;
+    setFlagsFromString(`--semi-space-growth-factor=${canDouble ? 2 : 1}`);
+  }).observe({ entryTypes: ["gc"] });
 }

@@ -3,7 +3,7 @@ import type { BridgeEvent, HealthServer, StandaloneBridge } from "../../bridge/i
 import { createIntegerParser } from "../arguments.ts";
 import type { LoadedBridge } from "../bridge-file.ts";
 import { CliError } from "../errors.ts";
-import { limitHeapGrowth } from "../heap.ts";
+import { allowYoungGeneration, limitHeapGrowth } from "../heap.ts";
 import { escapeLine, print, toJson } from "../output.ts";
 import { waitForShutdownSignal } from "../shutdown.ts";
 
@@ -19,6 +19,7 @@ type Log = (bridgeName: string, fields: object, text: string) => void;
 
 const statusIntervalMs = 60_000;
 const exitGraceMs = 500;
+const youngGenerationBytes = 16 * 2 ** 20;
 
 const help = `
 Examples:
@@ -74,6 +75,7 @@ async function runBridgeFile(file: string, options: RunOptions): Promise<void> {
   const bridges = loaded.map(({ bridge }) => bridge);
   if (check) return;
   limitHeapGrowth();
+  allowYoungGeneration(youngGenerationBytes);
   const server = await serveHealth(bridges, options, log);
   try {
     await runUntilStopped(bridges, log);
