@@ -1,4 +1,4 @@
-import rhea, { type Connection, type Sender, type Session, type Typed } from "rhea";
+import rhea, { type Connection, type Delivery, type Sender, type Session, type Typed } from "rhea";
 import type { Reader, TypeDesc, Writer } from "rhea/typings/types.js";
 
 // This file and rhea-serial-numbers.ts hold every use of rhea beyond its declared interface.
@@ -27,6 +27,7 @@ const transactionalStateDescriptor = 0x34;
 const transferStateIndex = 7;
 /** A transaction id has at most 32 bytes. The rest is its encoding. */
 const transactionalStateBytes = 64;
+const noBytes = Buffer.alloc(0);
 const frameHeaderBytes = 8;
 /** Enough for a frame header and a transfer's fields. The writer would grow for more. */
 const transferFieldsBytes = 128;
@@ -38,6 +39,15 @@ export class ExactReader extends codec.Reader {
     return is64Bit ? this.read_bytes(8) : super.read_fixed_width(type);
   }
 
+  /** Reads text in place. rhea would first create a buffer for each string. */
+  override read_variable_width(type: TypeDesc): string | Buffer {
+    if (!type.encoding) return super.read_variable_width(type);
+    const length = this.read_uint(type.width);
+    const start = this.position;
+    this.position += length;
+    return this.buffer.toString(type.encoding as BufferEncoding, start, this.position);
+  }
+
   /** Array items can take no bytes, so a corrupt count could otherwise exhaust the memory. */
   override read_array_items(count: number, type: TypeDesc): Typed[] {
     if (type.width === 0) return [];
@@ -46,23 +56,39 @@ export class ExactReader extends codec.Reader {
   }
 }
 
-/** Writes text in place. rhea would first copy each string to a buffer of its own. */
-class TextWriter extends codec.Writer {
-  override write_variable_width(type: TypeDesc, value: string): void {
+/** Writes text and bytes in place. rhea would first copy each value to a buffer of its own. */
+export class InPlaceWriter extends codec.Writer {
+  constructor(initialBytes = 2048) {
+    super(Buffer.allocUnsafe(initialBytes));
+  }
+
+  override write_typecode(code: number): void {
+    this.ensure(this.position + 1);
+    this.buffer[this.position++] = code;
+  }
+
+  override write_variable_width(type: TypeDesc, value: unknown): void {
     const encoding = type.encoding as BufferEncoding | undefined;
-    if (!encoding || typeof value !== "string") {
-      super.write_variable_width(type, value);
-      return;
-    }
-    const length = Buffer.byteLength(value, encoding);
+    if (encoding && typeof value === "string") {
+      const length = Buffer.byteLength(value, encoding);
+      const start = this.#reserve(type, length);
+      this.buffer.write(value, start, length, encoding);
+    } else if (value instanceof Uint8Array) {
+      const start = this.#reserve(type, value.length);
+      this.buffer.set(value, start);
+    } else super.write_variable_width(type, value as string);
+  }
+
+  /** Writes a value's length, and returns the position for its content. */
+  #reserve(type: TypeDesc, length: number): number {
     this.write_uint(length, type.width);
-    this.ensure(this.position + length);
-    this.position += this.buffer.write(value, this.position, length, encoding);
+    this.skip(length);
+    return this.position - length;
   }
 }
 
 export function writeValues(values: readonly Typed[]): Buffer {
-  const writer = new TextWriter(Buffer.allocUnsafe(2048));
+  const writer = new InPlaceWriter();
   for (const value of values) writer.write(value);
   return writer.toBuffer();
 }
@@ -91,7 +117,7 @@ export function watchAbortedTransfers(session: Session): () => boolean {
     isAborted = frame.performative.aborted === true;
     if (isAborted) frame.performative.more = false;
     // rhea cannot join the frames of a delivery whose first frame is empty.
-    frame.payload ??= Buffer.alloc(0);
+    frame.payload ??= noBytes;
   });
   return () => isAborted;
 }
@@ -213,19 +239,57 @@ export function forgetIncomingDeliveries(session: Session): void {
   incoming.deliveries.push = () => {};
 }
 
+/** The fields that rhea needs to settle a received delivery. */
+export type Unsettled = Pick<Delivery, "id" | "link" | "remote_settled">;
+
+/** The delivery itself has five closures, and a tag that keeps a whole socket read in memory. */
+export function toUnsettled({ id, link, remote_settled }: Delivery): Unsettled {
+  return { id, link, remote_settled };
+}
+
+export function settle(delivery: Unsettled, outcome: Typed): void {
+  const { incoming } = delivery.link.session as unknown as {
+    incoming: { update(delivery: Unsettled, isSettled: boolean, outcome: Typed): void };
+  };
+  incoming.update(delivery, true, outcome);
+}
+
+/** Frees the bytes of each message once it is written. rhea keeps them, but never resends them. */
+export function forgetWrittenMessages(session: Session): void {
+  interface Outgoing {
+    readonly next_pending_delivery: number;
+    readonly deliveries: { by_id(id: number): { data: Buffer[]; tag: Buffer } | undefined };
+    process(): void;
+  }
+  const { outgoing } = session as unknown as { outgoing: Outgoing };
+  const writePending = outgoing.process.bind(outgoing);
+  outgoing.process = () => {
+    const firstId = outgoing.next_pending_delivery;
+    writePending();
+    for (let id = firstId; id < outgoing.next_pending_delivery; id++) {
+      const delivery = outgoing.deliveries.by_id(id);
+      if (!delivery) continue;
+      delivery.data = [];
+      // The tag shares a pooled buffer with the message.
+      delivery.tag = noBytes;
+    }
+  };
+}
+
 /**
- * Writes each frame of a message to the socket from one pooled buffer. rhea would allocate two
+ * Writes each transfer and disposition to the socket from one pooled buffer. rhea would allocate
  * buffers outside the pool, and restart its heartbeat timer. It writes other frames at once too, so
  * their order is kept.
  */
 export function writeTransfersDirectly(connection: Connection): void {
   const writeFrame = connection._write_frame.bind(connection);
-  connection._write_frame = (channel: number, fields: Typed, payload?: Buffer) => {
-    if (!payload || !connection.socket_ready) return writeFrame(channel, fields, payload);
-    const writer = new codec.Writer(Buffer.allocUnsafe(transferFieldsBytes + payload.length));
+  connection._write_frame = (channel: number, fields?: Typed, payload?: Buffer) => {
+    const isPerMessage = fields && (payload || "first" in fields);
+    if (!isPerMessage || !connection.socket_ready) return writeFrame(channel, fields, payload);
+    const writer = new InPlaceWriter(transferFieldsBytes + (payload?.length ?? 0));
     writer.skip(frameHeaderBytes);
     writer.write(fields);
-    writer.write_bytes(payload);
+    if (payload) writer.write_bytes(payload);
     const frame = writer.toBuffer();
     // The header has the frame's size, its own size in words, the type AMQP and the channel.
     frame.writeUInt32BE(frame.length, 0);

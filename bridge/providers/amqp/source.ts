@@ -17,9 +17,12 @@ import {
   forgetIncomingDeliveries,
   limitIncomingFrames,
   receiveUndecoded,
+  settle,
+  toUnsettled,
+  type Unsettled,
   watchAbortedTransfers,
 } from "./rhea-internals.ts";
-import { TransactedAcknowledger } from "./transactions.ts";
+import { accepted, TransactedAcknowledger } from "./transactions.ts";
 
 const longPollMs = 1_000;
 const maxPrefetchBytes = 8 * 1024 * 1024;
@@ -27,7 +30,7 @@ const maxPrefetchBytes = 8 * 1024 * 1024;
 const initialPrefetch = 10;
 
 interface AmqpDelivery extends SourceDelivery {
-  readonly transfer: Delivery;
+  readonly transfer: Unsettled;
 }
 
 export async function openSource(
@@ -101,7 +104,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
   readonly #link: SourceLink;
   readonly #maxPrefetch: number;
   readonly #transactions: TransactedAcknowledger | undefined;
-  readonly #prefetched: { readonly bytes: Buffer; readonly transfer: Delivery }[] = [];
+  readonly #prefetched: { readonly bytes: Buffer; readonly transfer: Unsettled }[] = [];
   readonly #deadLetters: DeadLetterQueue;
   #prefetchedBytes = 0;
   #credit = 0;
@@ -133,7 +136,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
       if (isAborted()) return this.#grantCredit();
       this.#prefetchedBytes += bytes.length;
       this.#messageBytes = Math.max(bytes.length, this.#messageBytes * 0.99);
-      this.#prefetched.push({ bytes, transfer: event.delivery });
+      this.#prefetched.push({ bytes, transfer: toUnsettled(event.delivery) });
       this.#onArrival?.();
     });
   }
@@ -166,7 +169,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     this.#connection.throwIfEnded();
     const transfers = deliveries.map(({ transfer }) => transfer);
     if (this.#transactions) await this.#transactions.acknowledge(transfers);
-    else for (const transfer of transfers) transfer.accept();
+    else for (const transfer of transfers) settle(transfer, accepted);
   }
 
   async deadLetter(delivery: AmqpDelivery, cause: DeadLetterCause): Promise<boolean> {

@@ -6,6 +6,7 @@ import { encodeMessage } from "./codec/encode.ts";
 import type { AmqpConnection } from "./connection.ts";
 import { describeFailure, type Failure } from "./errors.ts";
 import type { Fingerprint, Quarantine } from "./quarantine.ts";
+import { forgetWrittenMessages } from "./rhea-internals.ts";
 import { TimedSends } from "./timed-sends.ts";
 
 /** How long a broker must keep rejecting a message without a known cause before it is given up. */
@@ -23,7 +24,9 @@ export async function openTarget(
   quarantine: Quarantine,
   maxMessageBytes = Number.POSITIVE_INFINITY,
 ): Promise<TargetConnection> {
-  const sender = connection.openSession().open_sender({
+  const session = connection.openSession();
+  forgetWrittenMessages(session);
+  const sender = session.open_sender({
     // Without the capability, Artemis creates an unknown address as a topic and drops its messages.
     target: { address: connection.toAddress(destination), capabilities: [destination.kind] },
     snd_settle_mode: 0,

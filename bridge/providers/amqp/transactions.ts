@@ -1,7 +1,13 @@
-import rhea, { type Delivery, type Sender, type Session, type Typed } from "rhea";
+import rhea, { type Sender, type Session, type Typed } from "rhea";
 import type { AmqpConnection } from "./connection.ts";
 import { describeFailure } from "./errors.ts";
-import { interceptOutcomes, openCoordinator, writeValues } from "./rhea-internals.ts";
+import {
+  interceptOutcomes,
+  openCoordinator,
+  settle,
+  type Unsettled,
+  writeValues,
+} from "./rhea-internals.ts";
 
 const { wrap_described: describe, unwrap } = rhea.types;
 const valueSectionPrefix = Buffer.from([0x00, 0x53, 0x77]);
@@ -12,6 +18,8 @@ const descriptors = {
   declared: 0x33,
   transactionalState: 0x34,
 };
+/** The outcome that acknowledges a message. */
+export const accepted: Typed = describe([], descriptors.accepted);
 
 /**
  * Acknowledges messages in local transactions, for AT_MOST_ONCE.
@@ -23,7 +31,7 @@ export class TransactedAcknowledger {
   readonly #connection: AmqpConnection;
   readonly #coordinator: Coordinator;
   #transactionId: Typed | undefined;
-  #waiting: Delivery[] | undefined;
+  #waiting: Unsettled[] | undefined;
   #lastCommit: Promise<void> = Promise.resolve();
 
   constructor(connection: AmqpConnection, session: Session) {
@@ -37,7 +45,7 @@ export class TransactedAcknowledger {
   }
 
   /** One commit runs at a time. All calls that arrive meanwhile share the next one. */
-  acknowledge(deliveries: readonly Delivery[]): Promise<void> {
+  acknowledge(deliveries: readonly Unsettled[]): Promise<void> {
     if (!this.#waiting) {
       this.#waiting = [];
       this.#lastCommit = this.#lastCommit.then(() => this.#commit());
@@ -48,9 +56,8 @@ export class TransactedAcknowledger {
 
   async #commit(): Promise<void> {
     this.#connection.throwIfEnded();
-    const accepted = describe([], descriptors.accepted);
     const state = describe([this.#transactionId, accepted], descriptors.transactionalState);
-    for (const delivery of this.#waiting ?? []) delivery.update(true, state);
+    for (const delivery of this.#waiting ?? []) settle(delivery, state);
     this.#waiting = undefined;
     // rhea would otherwise write the commit before the acknowledgements.
     this.#connection.flush();

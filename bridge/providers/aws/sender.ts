@@ -83,6 +83,7 @@ export function createSender(options: SenderOptions): TargetConnection {
 
   async function sendInOrder(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]> {
     const entries = await Promise.all(messages.map(toEntryOrUpload));
+    if (!options.fifoTarget) return sendWave(entries);
     return processInWaves(entries, sendWave, {
       blocksGroup: ({ status }) => status === "full" || status === "failed",
       onBlocked: (_, blocker) => blocker,

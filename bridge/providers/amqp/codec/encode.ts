@@ -5,7 +5,6 @@ import type {
   BridgeValue,
   TargetMessage,
 } from "../../../../core/jms-bridge/runner/message.ts";
-import { wrapMap, writeValues } from "../rhea-internals.ts";
 import { selectTargetProperties } from "./broker-properties.ts";
 import {
   type AmqpExtension,
@@ -15,9 +14,8 @@ import {
   jmsDestinationKinds,
   type MessageOrigin,
   originalDestinationProperty,
-  type SectionName,
-  sectionCodes,
 } from "./format.ts";
+import { type Field, SectionWriter } from "./section-writer.ts";
 import { encodeValue } from "./values.ts";
 
 const { types } = rhea;
@@ -50,43 +48,42 @@ export function encodeMessage(
   if (origin)
     properties.set(originalDestinationProperty, { type: "string", value: origin.destination });
 
-  const annotations: Record<string, Typed> = {
-    "x-opt-jms-dest": encodeKind(destination),
-    ...encodeRetryAnnotations(origin, dialect),
-  };
-  if (replyTo) annotations["x-opt-jms-reply-to"] = encodeKind(replyTo);
-  if (!originalBody) {
-    annotations["x-opt-jms-msg-type"] = types.wrap_byte(jmsBodyCodes[message.body.type]);
-  }
+  const annotations = new Map<string, Typed>().set("x-opt-jms-dest", encodeKind(destination));
+  if (origin) setAll(annotations, encodeRetryAnnotations(origin, dialect));
+  if (replyTo) annotations.set("x-opt-jms-reply-to", encodeKind(replyTo));
+  if (!originalBody)
+    annotations.set("x-opt-jms-msg-type", types.wrap_byte(jmsBodyCodes[message.body.type]));
+  if (delivery) setAll(annotations, delivery.annotations);
   const addresses = {
     to: dialect.toAddress(destination),
     replyTo: delivery?.replyTo ?? (replyTo && dialect.toAddress(replyTo)),
   };
-  const sections = [
-    encodeHeader(message, delivery),
-    toSection(
-      "message-annotations",
-      types.wrap_symbolic_map({ ...annotations, ...delivery?.annotations }),
-    ),
-    encodeFields(message, extension, addresses, delivery),
-    toSection("application-properties", encodeMap(properties)),
-  ];
-  return originalBody
-    ? Buffer.concat([writeValues(sections), originalBody])
-    : writeValues([...sections, encodeBody(message.body)]);
+
+  const writer = new SectionWriter();
+  writer.writeList("header", encodeHeader(message, delivery));
+  writer.writeMap("message-annotations", "symbol", annotations, (value) => value);
+  writer.writeList("properties", encodeFields(message, extension, addresses, delivery));
+  writer.writeMap("application-properties", "string", properties, toField);
+  if (originalBody) return Buffer.concat([writer.toBuffer(), originalBody]);
+  writeBody(writer, message.body);
+  return writer.toBuffer();
+}
+
+function setAll(map: Map<string, Typed>, values: Readonly<Record<string, Typed>>): void {
+  for (const [name, value] of Object.entries(values)) map.set(name, value);
 }
 
 function encodeHeader(
   { deliveryMode, priority, expiration }: TargetMessage,
   delivery: DeliveryFields | undefined,
-): Typed {
+): Field[] {
   const timeToLiveMs = Math.max(1, expiration - Date.now());
-  return toSection("header", [
+  return [
     deliveryMode === "PERSISTENT",
     types.wrap_ubyte(priority),
     expiration > 0 && timeToLiveMs <= maxUint ? types.wrap_uint(timeToLiveMs) : null,
     ...(delivery ? [false, types.wrap_uint(delivery.failedCount)] : []),
-  ]);
+  ];
 }
 
 /** The fields of AMQP's properties section, in the order of the specification. */
@@ -95,10 +92,10 @@ function encodeFields(
   extension: AmqpExtension,
   addresses: { readonly to: string; readonly replyTo: string | undefined },
   delivery: DeliveryFields | undefined,
-): Typed {
+): Field[] {
   const { id, userId, body, expiration, groupSequence } = message;
   const contentType = body.type === "object" ? javaObjectContentType : extension.contentType;
-  return toSection("properties", [
+  return [
     // Artemis shows an id to Core clients as the JMSMessageID only if it is a UUID.
     delivery?.id ?? (/^[\da-f]{32}$/i.test(id) ? types.wrap_uuid(Buffer.from(id, "hex")) : id),
     // A broker may refuse a send with a user id other than the connection's.
@@ -115,16 +112,13 @@ function encodeFields(
     // JMS closes a group with -1, but the AMQP field is unsigned.
     groupSequence === undefined ? null : types.wrap_uint(groupSequence >>> 0),
     extension.replyToGroupId,
-  ]);
+  ];
 }
 
 /** Artemis's `retryMessages` returns a dead letter to the queue that these annotations name. */
-function encodeRetryAnnotations(
-  origin: MessageOrigin | undefined,
-  { url }: Dialect,
-): Record<string, Typed> {
+function encodeRetryAnnotations(origin: MessageOrigin, { url }: Dialect): Record<string, Typed> {
   // Another broker could have an unrelated queue of that name.
-  if (!origin?.artemis || origin.url !== url) return {};
+  if (!origin.artemis || origin.url !== url) return {};
   const { address, queue, isAnycast } = origin.artemis;
   return {
     "x-opt-ORIG-ADDRESS": types.wrap_string(address),
@@ -133,36 +127,33 @@ function encodeRetryAnnotations(
   };
 }
 
-function encodeBody(body: BridgeBody): Typed {
+function writeBody(writer: SectionWriter, body: BridgeBody): void {
   switch (body.type) {
     case "text":
-      return toSection("amqp-value", body.text);
+      writer.writeValue("amqp-value", body.text);
+      break;
     case "bytes":
     case "object":
-      return toSection("data", types.wrap_binary(body.bytes));
+      writer.writeValue("data", types.wrap_binary(body.bytes));
+      break;
     case "map":
-      return toSection("amqp-value", encodeMap(Object.entries(body.entries)));
+      writer.writeMap("amqp-value", "string", new Map(Object.entries(body.entries)), toField);
+      break;
     case "stream":
-      return toSection("amqp-sequence", body.values.map(encodeValue));
+      writer.writeValue("amqp-sequence", types.wrap_list(body.values.map(encodeValue)));
+      break;
     case "empty":
-      return toSection("amqp-value", null);
+      writer.writeValue("amqp-value", null);
+      break;
     default:
-      return body satisfies never;
+      throw new Error(`The body type is unknown: ${(body satisfies never as BridgeBody).type}.`);
   }
 }
 
-function encodeMap(entries: Iterable<[string, BridgeValue]>): Typed {
-  const items: Typed[] = [];
-  for (const [name, value] of entries) {
-    items.push(types.wrap_string(name), encodeValue(value));
-  }
-  return wrapMap(items);
+function toField(value: BridgeValue): Field {
+  return value.type === "string" ? value.value : encodeValue(value);
 }
 
 function encodeKind({ kind }: Destination): Typed {
   return types.wrap_byte(jmsDestinationKinds.indexOf(kind));
-}
-
-function toSection(name: SectionName, value: unknown): Typed {
-  return types.wrap_described(value, sectionCodes[name]);
 }
