@@ -82,6 +82,12 @@ export const limits = {
   unreadMessageSeconds: { goal: 10, floor: 10 },
   /** The slowest reply on a shared reply queue. This is Camel's default timeout. */
   selectedReplySeconds: { goal: 20, floor: 20 },
+  /** Minimum throughput of the standalone bridge relative to the faster of Artemis's bridges. */
+  bridgeToArtemisBridge: { goal: 0.4, floor: 0.33 },
+  /** The same from Artemis to SQS, relative to Camel with a custom consumer that batches. */
+  bridgeToCamel: { goal: 1, floor: 0.4 },
+  /** The standalone bridge's peak resident memory. */
+  bridgeMegabytes: { goal: 200, floor: 220 },
   /** Maximum slowdown of a local queue's median latency while a peer hangs. */
   healthyQueueRatio: { goal: 1.2, floor: 1.2 },
   catchUpSeconds: { goal: 10, floor: 10 },

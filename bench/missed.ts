@@ -100,6 +100,7 @@ function listFigures(results: BenchResults): Measure[] {
     results.startup,
     results.gateway,
     results.subscribers,
+    results.bridge,
     results.large,
     results.replies,
   ].flatMap((figures) => figures ?? []);

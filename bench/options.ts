@@ -15,6 +15,7 @@ export const parts = [
   "startup",
   "gateway",
   "subscribers",
+  "bridge",
   "large",
   "replies",
   "outage",
@@ -49,6 +50,8 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   startup     CPU to import, connect and send once, beside the SQS SDK (ignores --messages)
   gateway     the AMQP gateway beside the client, its AWS calls and its memory
   subscribers time to subscribe through the gateway, and to resume (ignores --messages)
+  bridge      the standalone bridge beside Artemis's bridges and Camel (ignores --messages;
+              needs Linux, JDK 17 or later and Maven)
   large       the client's peak memory while it sends 100 MB (ignores --messages)
   replies     how soon gateways deliver after selectors change (ignores --messages)
   outage      a local queue's latency while a peer hangs, and the time to catch up

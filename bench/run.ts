@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { type Bundle, measureBundles } from "../scripts/bundles.ts";
+import { compareBridges } from "./bridge/compare.ts";
 import { type CallCounts, countCalls } from "./calls/count-calls.ts";
 import type { ClientComparison } from "./client/comparison.ts";
 import { measureClient } from "./client/measure-client.ts";
@@ -41,6 +42,7 @@ export interface BenchResults {
   readonly startup?: readonly Figure[];
   readonly gateway?: readonly Figure[];
   readonly subscribers?: readonly Figure[];
+  readonly bridge?: readonly Figure[];
   readonly large?: readonly Figure[];
   readonly replies?: readonly Figure[];
   readonly outage?: Outage;
@@ -71,6 +73,7 @@ export async function run(
     ...(only.includes("startup") && { startup: await measureStartup(log) }),
     ...(only.includes("gateway") && { gateway: await measureGateway(messages, log) }),
     ...(only.includes("subscribers") && { subscribers: await measureSubscribers(log) }),
+    ...(only.includes("bridge") && { bridge: await compareBridges(log) }),
     ...(only.includes("large") && { large: await measureLarge(log) }),
     ...(only.includes("replies") && { replies: await measureReplies(log) }),
     ...(only.includes("cost") && {

@@ -2,17 +2,22 @@ import { readFileSync } from "node:fs";
 import { startDelayProxy } from "../harness/delay-proxy.ts";
 import { until } from "../harness/until.ts";
 import type { BenchmarkBroker } from "./broker.ts";
-import type { Contender, RunningBridge } from "./contenders.ts";
+import type { Contender, PortName, RunningBridge } from "./contenders.ts";
+
+/** A broker, or the stand-in for SQS. */
+interface Target extends Partial<Record<PortName, number>>, Pick<BenchmarkBroker, "pid" | "empty"> {
+  readState(): Promise<{ readonly depth: number }>;
+}
 
 export interface Run {
   readonly source: BenchmarkBroker;
-  readonly target: BenchmarkBroker;
+  readonly target: Target;
   /** Added between the bridge and the target broker. */
   readonly roundTripMs: number;
   /** The size of the backlog that each round moves. */
   readonly messages: number;
   readonly bytes: number;
-  /** The measured rounds, which follow one round of warm-up. */
+  /** The measured rounds, which follow the bridge's warm-up. */
   readonly rounds: number;
 }
 
@@ -33,14 +38,15 @@ const microsecondsPerTick = 10_000;
 export async function measureBridge(contender: Contender, run: Run): Promise<Round[]> {
   const { source, target, roundTripMs } = run;
   const targetPort = target[contender.port];
+  if (targetPort === undefined) throw new Error(`The target has no ${contender.port}.`);
   const proxy = roundTripMs ? await startDelayProxy(targetPort, roundTripMs) : undefined;
   const bridge = await contender.start(source, proxy?.port ?? targetPort);
   try {
     await until(async () => {
       bridge.checkRunning?.();
-      return (await source.readState()).consumers === 1;
+      return (await source.readState()).consumers === (contender.consumers ?? 1);
     }, "the bridge connects");
-    await moveBacklog(bridge, run);
+    for (let round = 0; round < contender.warmUpRounds; round++) await moveBacklog(bridge, run);
     const rounds: Round[] = [];
     while (rounds.length < run.rounds) rounds.push(await moveBacklog(bridge, run));
     return rounds;

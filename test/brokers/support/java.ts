@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 export const login = { username: "bridge", password: "test-password" };
 
 /** A folder of `test/brokers` with its own pom.xml. Their jars cannot share a class path. */
-type JavaProject = "clients" | "java" | "joram" | "spring";
+type JavaProject = "camel" | "clients" | "java" | "joram" | "spring";
 
 const root = join(import.meta.dirname, "..");
 const cache = join(import.meta.dirname, "../../../.cache/brokers");
@@ -62,7 +62,8 @@ export async function startJava(
   ];
   const classPath = getClassPath(project);
   const args = [...flags, ...properties, "-cp", classPath, mainClass, JSON.stringify(settings)];
-  const child = spawn("java", args, { cwd });
+  const env = { ...process.env, AWS_EC2_METADATA_DISABLED: "true" };
+  const child = spawn("java", args, { cwd, env });
   let log = "";
   function appendToLog(text: unknown): void {
     log = `${log}${text}`.slice(-4000);
