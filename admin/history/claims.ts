@@ -100,7 +100,7 @@ async function readArrival(
   return [{ code: "claimed", message, ...facts }];
 }
 
-/** See docs/design/decisions/0029-unsettled-link-sends.md. */
+/** See docs/design/decisions/delivery.md. */
 function describeUnsettled({ connectors }: BrokerConfig, { plan }: ClaimRecord<Plan>): string {
   const link = plan.action === "send" ? getPlanLink(plan) : undefined;
   const peer = connectors.find((connector) => connector.link === link)?.to;

@@ -17,7 +17,7 @@ interface ShardedCountersOptions extends TableRef {
 
 /**
  * Creates counters that spread their additions over several rows (shards) while DynamoDB throttles
- * the main row. docs/design/decisions/0019-sharded-counters.md explains the design.
+ * the main row. docs/design/decisions/delivery.md explains the design.
  */
 export function createShardedCounters(options: ShardedCountersOptions): Counters {
   const { dynamo, dynamoWithoutRetries, table, now } = options;

@@ -20,7 +20,7 @@ const maxTrackedClaims = 50_000;
  * the others are settled one by one. A handler that finds an unsettled claim reads its batch's row.
  *
  * Crash window: as for single claims. Until the batch's row is written, its claims are unsettled.
- * docs/design/decisions/0015-batch-settlement.md lists the failure cases.
+ * docs/design/decisions/delivery.md gives the reasons.
  *
  * @param newBatchId Returns an id that no process has used with this store.
  */

@@ -15,7 +15,7 @@ interface OrderRisk {
 const usePrivateQueue = "To prevent this, set exclusive or prefetchSize on that consumer";
 const useHome = "To prevent this, give the queue a home";
 
-/** Every cause that the broker reports. Decision 0022 also lists the races that it cannot see. */
+/** Every cause that the broker reports. docs/design/decisions/fifo.md also lists the silent races. */
 export const orderRisks = {
   "abandoned-route": {
     text: "The broker stopped waiting for the former consumer",

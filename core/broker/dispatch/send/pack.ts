@@ -30,7 +30,7 @@ const accepted: SendResult = { status: "accepted" };
  *
  * Each claim stores the plan to park its message. After a timeout or crash, one message may have to
  * be parked, and a later one that went straight to the link would overtake it.
- * docs/design/decisions/0018-fifo-packs.md lists the failure cases.
+ * docs/design/decisions/fifo.md gives the reasons.
  */
 export async function deliverPack(
   ports: DeliveryPorts,

@@ -18,7 +18,7 @@ interface ReceivedBatch {
  * redelivery then follows the stored plan over the same link, and the receiver's audit drops it.
  *
  * That holds only while the link exists, and its removal waits for one redelivery. A message that
- * can recur later is therefore settled. docs/design/decisions/0029-unsettled-link-sends.md has the
+ * can recur later is therefore settled. docs/design/decisions/delivery.md has the
  * cases.
  *
  * @param planned All plans of the batch, including those that send nothing.

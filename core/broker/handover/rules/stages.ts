@@ -8,7 +8,7 @@ import type { FifoRoute, Handover } from "../../../routing/handover.ts";
  * former routes are empty. Dispatch applies the rule.
  *
  * The handover is frozen: fix only lost messages and endless waits. Read
- * docs/design/decisions/0022-fifo-handovers.md before you change it.
+ * docs/design/decisions/fifo.md before you change it.
  */
 
 /**
