@@ -196,8 +196,8 @@ describe("npm run bench -- --json", () => {
       expect(clientSend.callsPerMessage).toBe(0.1);
   });
 
-  test("docs/design/performance.md has the counted calls", async () => {
-    const lines = (await readFile("docs/design/performance.md", "utf8")).split("\n");
+  test("test/bench/README.md has the counted calls", async () => {
+    const lines = (await readFile("test/bench/README.md", "utf8")).split("\n");
     for (const { path, callsPerMessage } of results.calls?.paths.filter(
       (counted) => !counted.path.endsWith("drain pass"),
     ) ?? []) {

@@ -30,8 +30,8 @@ describe("control's AWS calls per destination", () => {
     }
   });
 
-  test("match docs/design/performance.md", async () => {
-    const lines = (await readFile("docs/design/performance.md", "utf8"))
+  test("match test/bench/README.md", async () => {
+    const lines = (await readFile("test/bench/README.md", "utf8"))
       .split("\n")
       .map((line) => line.split("|").map((cell) => cell.trim()));
     for (const { what, destinations, callsPerDestination: calls } of counted) {
