@@ -5,9 +5,11 @@ const chapters = (await readFile("docs/guides/client.md", "utf8")).split(/^## /m
 
 /** What the first column of a chapter's table names. */
 function documentedIn(title: string): ReadonlySet<string> {
-  const rows = (chapters.find((chapter) => chapter.startsWith(`${title}\n`)) ?? "").matchAll(
-    /^\| (`.+?) \|/gm,
-  );
+  return listFirstColumn(chapters.find((chapter) => chapter.startsWith(`${title}\n`)) ?? "");
+}
+
+function listFirstColumn(markdown: string): ReadonlySet<string> {
+  const rows = markdown.matchAll(/^\| (`.+?) \|/gm);
   return new Set(
     [...rows].flatMap(([, names = ""]) =>
       [...names.matchAll(/`(\w+)`/g)].map(([, name = ""]) => name),
@@ -66,9 +68,10 @@ test("docs/guides/client.md lists every connection method", async () => {
   expect(documentedIn("Connection methods")).toEqual(calls);
 });
 
-test("docs/guides/client.md lists every error code", async () => {
+test("docs/reference/errors.md lists every error code", async () => {
   const source = await readFile("client/shared/errors.ts", "utf8");
   const codes = [...source.matchAll(/^ {2}\| "(\w+)"/gm)].map(([, code]) => code);
   expect(codes).toContain("TIMEOUT");
-  expect(documentedIn("Errors")).toEqual(new Set(codes));
+  const page = await readFile("docs/reference/errors.md", "utf8");
+  expect(listFirstColumn(page)).toEqual(new Set(codes));
 });

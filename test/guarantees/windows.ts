@@ -6,8 +6,9 @@ export const windows = {
   "delivered-again": "SQS redelivers",
   "accepted-unsettled": "The broker crashes after a send",
   "settle-failed": "The broker cannot record a send",
-  "drain-not-deleted": "A drain does not delete the original",
-  "drain-not-parked": "A drain cannot park a timed-out send",
+  "drain-not-deleted": "The broker forwards a waiting message but does not delete the original",
+  "drain-not-parked":
+    "The broker forwards a waiting message but cannot record that the send timed out",
   "clock-skew": "Clocks differ",
   "claim-forgotten": "A copy arrives after 15 days",
   "manual-redrive": "An operator redrives a message that was already sent",

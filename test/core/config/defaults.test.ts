@@ -257,8 +257,8 @@ describe("suggestions about lost keys", () => {
 });
 
 test.for([
-  "guides/direct",
-  "guides/failover",
+  "concepts",
+  "guides/networks",
   "guides/ordering",
   "guides/redelivery",
   "guides/standby",
