@@ -113,7 +113,7 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
   )
     printStatus(
       "warning: bridges connect to no AMQP broker until you set SPANMQ_LOCAL_AMQP. " +
-        "See docs/operations/amqp-deployment.md.",
+        "See docs/guides/jms-bridge.md.",
     );
   printStatus(`Starting network ${config.network}...`);
   const { formatSummary, summarizeNetwork } = await import("../local-summary.ts");
