@@ -1,4 +1,4 @@
-/** Scripts and log queries depend on these values. docs/operations/why.md describes each of them. */
+/** Scripts and log queries depend on these values. See docs/operations/troubleshooting.md. */
 export type FlowCauseCode =
   | "no-link"
   | "excluded"

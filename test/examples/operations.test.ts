@@ -77,7 +77,7 @@ it("has an entry for every other log line", () => {
 });
 
 it("has one entry per cause of spanmq why", () => {
-  expect(listEntries("Causes", "why.md")).toEqual(
+  expect(listEntries("Causes", "troubleshooting.md")).toEqual(
     merge(findNames("core/explain/cause.ts", /type FlowCauseCode =([^;]+);/g)),
   );
 });
