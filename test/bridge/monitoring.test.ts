@@ -51,9 +51,7 @@ describe("the health server", () => {
       ]),
     );
     const listNames = (page: string) => new Set(page.match(/spanmq_bridge_\w+/g));
-    expect(listNames(readFileSync("docs/guides/jms-bridge.md", "utf8"))).toEqual(
-      listNames(text),
-    );
+    expect(listNames(readFileSync("docs/guides/jms-bridge.md", "utf8"))).toEqual(listNames(text));
   });
 
   test("refuses other paths and methods", async () => {
