@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { readdir, readFile, rm, stat } from "node:fs/promises";
+import { readdir, readFile, readFile, rm, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { type BuildOptions, build, type Plugin } from "esbuild";
@@ -17,7 +17,7 @@ export interface Bundle {
 /**
  * Each handler's maximum minified size in KB. These are regression limits, not targets: each is the
  * measured size plus a margin, so that a dependency that slows cold starts is noticed.
- * docs/design/performance.md has the original targets.
+ * bench/limits.ts has the goals.
  */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
   amqp: 1180,
@@ -28,6 +28,17 @@ export const bundleLimitsKb: Readonly<Record<string, number>> = {
   standby: 775,
   transfer: 720,
   "transfer-large": 870,
+};
+
+/** Each SDK client imports its whole package.json, and reads only the version. */
+const sdkVersionsOnly: Plugin = {
+  name: "sdk-versions-only",
+  setup({ onLoad }) {
+    onLoad({ filter: /@aws-sdk.client-[\w-]+.package\.json$/ }, async ({ path }) => {
+      const { version } = JSON.parse(await readFile(path, "utf8"));
+      return { contents: JSON.stringify({ version }), loader: "json" };
+    });
+  },
 };
 
 /** Empties `outdir`, bundles every handler into it as for deployment, and measures the bundles. */
@@ -58,6 +69,7 @@ export const handlerBuildOptions = {
   outExtension: { ".js": ".mjs" },
   alias: moduleAliases,
   banner: { js: bundling.banner },
+  plugins: [sdkVersionsOnly],
   logLevel: "warning",
 } satisfies BuildOptions;
 

@@ -12,7 +12,7 @@ export async function buildLambdaAssets(): Promise<void> {
     await buildLambdaAsset(entry, prebuiltHandlerFolder(entry));
 }
 
-export async function buildLambdaAsset(entry: string, folder: string): Promise<void> {
+async function buildLambdaAsset(entry: string, folder: string): Promise<void> {
   const outfile = join(folder, "index.mjs");
   const mapFile = `${outfile}.map`;
   const { metafile } = await build({
