@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { type BuildOptions, build, type Plugin, type Plugin } from "esbuild";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { bundling, moduleAliases } from "../infra/bundling.ts";
 
 /** The size and load time of a bundled Lambda handler. */
