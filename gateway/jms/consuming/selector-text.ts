@@ -23,7 +23,7 @@ export function readCorrelationIds(selector: string | undefined): readonly strin
   return selector.length <= maxClientListLength || ids.every(isCamelId) ? ids : undefined;
 }
 
-/** Returns as many selectors as it takes to list the ids and prefixes, and at least one. */
+/** Returns as many selectors as it takes to list the ids and prefixes. */
 export function selectCorrelationIds(
   ids: readonly string[],
   prefixes: readonly string[],
@@ -32,7 +32,7 @@ export function selectCorrelationIds(
     ...joinInParts(ids.map(quote), ",").map((list) => `JMSCorrelationID IN (${list})`),
     ...prefixes.map((prefix) => `JMSCorrelationID LIKE '${prefix}%'`),
   ];
-  return conditions.length > 0 ? joinInParts(conditions, " OR ") : ["FALSE"];
+  return joinInParts(conditions, " OR ");
 }
 
 function joinInParts(terms: readonly string[], separator: string): string[] {

@@ -66,6 +66,15 @@ describe("consumers that select by correlation id", () => {
     expect(getSelectors()).toEqual({ c1: selector });
   });
 
+  test("announce only Camel's prefix, and nothing before its first request", async () => {
+    const { select, control, getSelectors, listStates } = await startSelecting();
+    control.isBehind = true;
+    await select("JMSCorrelationID='CamelDummyJmsMessageSelector'");
+    await select("JMSCorrelationID='Camel-0123456789ABCDE-000000000000000F'");
+    await soon(getSelectors).toEqual({ c1: "JMSCorrelationID LIKE 'Camel-0123456789ABCDE-%'" });
+    expect(listStates()).toHaveLength(1);
+  });
+
   test("pass an unread reply to the next selector without another receive", async () => {
     const { broker, select, route } = await startSelecting();
     const first = await select("JMSCorrelationID = 'a'");
