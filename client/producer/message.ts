@@ -15,7 +15,7 @@ import type { ProducerMessage } from "../../core/message/encode/encode.ts";
 import type { Body, PropertyValue } from "../../core/message/message.ts";
 import { compactProperty, encodeProperty } from "../../core/message/wire/properties.ts";
 import { isValidSubject, isValidTraceHeader } from "../../core/message/wire/transport-fields.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, SpanMqError } from "../shared/errors.ts";
 
 /**
  * A JavaScript value, or a value with its JMS type, such as `{ type: "float", value: 1.5 }`. A
@@ -261,10 +261,6 @@ function isEncodable(property: PropertyValue): boolean {
 function describeType(value: unknown): string {
   if (value === null) return "null";
   return typeof value === "object" ? (value.constructor?.name ?? "Object") : typeof value;
-}
-
-function invalidArgument(message: string): SpanMqError {
-  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
 }
 
 function invalidDestination(message: string): SpanMqError {

@@ -7,7 +7,7 @@ import {
   type Schedule,
 } from "../../core/message/schedule.ts";
 import { withStrictName } from "../../core/message/schedule-properties.ts";
-import { SpanMqError } from "../shared/errors.ts";
+import { invalidArgument, SpanMqError } from "../shared/errors.ts";
 import type { RequireFeature } from "./broker-features.ts";
 import type { SendOptions } from "./message.ts";
 
@@ -108,8 +108,4 @@ function readDelayAlias({ delay, delayMs, deliverAt }: SendOptions): number {
 
 function getDelayMs({ delayMs = 0, deliveryTime = 0 }: Schedule, now: number): number {
   return Math.max(delayMs, deliveryTime - now);
-}
-
-function invalidArgument(message: string): SpanMqError {
-  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
 }
