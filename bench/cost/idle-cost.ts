@@ -35,7 +35,7 @@ const measuredMs = 600_000;
 /** Prices the network that `spanmq init` writes, alone and with each kind of deployed bridge. */
 export async function measureIdleCost(log: (line: string) => void): Promise<readonly IdleCost[]> {
   const costs: IdleCost[] = [];
-  for (const { name, source } of scenarios.slice(0, 1)) {
+  for (const { name, source } of scenarios) {
     log(`modelling the cost of an idle month: ${name}`);
     const target = { broker: "us", destination: `queue://${queue}` };
     const configuration: NetworkInput = {

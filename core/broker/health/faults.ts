@@ -59,10 +59,15 @@ export async function clearFault(
 ): Promise<void> {
   const rows = faultRows(stateStore);
   try {
-    const stored = await rows.read(id);
-    if (reporter !== undefined && stored?.value.reporter !== reporter) return;
-    // Only control may delete rows. Its tick does so.
-    if (stored?.value.expiresAt) await rows.tryWrite(id, { ...stored.value, expiresAt: 0 }, stored);
+    // Two schedules can run in step, so that a report precedes the first write every minute.
+    for (let attempt = 1; attempt <= 2; attempt += 1) {
+      const stored = await rows.read(id);
+      if (!stored?.value.expiresAt) return;
+      if (reporter !== undefined && stored.value.reporter !== reporter) return;
+      // Only control may delete rows. Its tick does so.
+      const cleared = { ...stored.value, expiresAt: 0 };
+      if ((await rows.tryWrite(id, cleared, stored)) !== "conflict") return;
+    }
   } catch {
     // The fault expires instead.
   }

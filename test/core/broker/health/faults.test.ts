@@ -56,3 +56,10 @@ describe("a reported fault", () => {
     expect(await reportFault({ ...createMemoryStateStore(), read }, report, 0)).toBe(false);
   });
 });
+
+it("clears a fault that is reported again at the same moment", async () => {
+  const store = createMemoryStateStore();
+  await reportFault(store, report, 0);
+  await Promise.all([reportFault(store, report, 60_000), clearFault(store, report.id)]);
+  expect(store.all("fault")).toMatchObject([{ expiresAt: 0 }]);
+});
