@@ -41,3 +41,9 @@ export class DeliveryCounts {
 function toKey(subscription: string, { destination, id }: Received): string {
   return `${subscription}|${destination}|${id}`;
 }
+
+/** The redelivery delay for a destination without a redelivery policy. */
+export function getDefaultDelayMs(failureCount: number): number {
+  if (failureCount === 1) return 0;
+  return failureCount < 10 ? 1_000 : 30_000;
+}

@@ -16,7 +16,7 @@ export interface HeldMessage {
 
 /** A consumer link, as its prefetcher sees it. */
 export interface Reader {
-  readonly connection: { hasEnded(): boolean };
+  readonly connection: { readonly clientID: string; hasEnded(): boolean };
   /** How many messages it can take now. */
   readonly credit: number;
   /** Set if its selector only lists correlation ids. */
@@ -31,12 +31,13 @@ export interface Reader {
 
 /** Decides which messages reach the prefetcher's queue. */
 export interface ReaderObserver {
+  /** The queue can hold messages for other consumers, so it is polled even without credit. */
+  readonly needsPolling: boolean;
   onReaderAdded(): void;
   /** No reader wants the message. Returns whether `leaveQueue` will follow. */
   reroute(message: Message): boolean;
-  /**
-   * Takes the place of `reroute`, unless it returns nothing. Resolves with whether the broker has
-   * accepted a copy of the message. Never rejects.
-   */
-  passOn(message: Message): Promise<boolean> | undefined;
+  /** Whether `passOn` takes the place of `reroute` for the message. */
+  canPassOn(message: Message): boolean;
+  /** Resolves with whether the broker has accepted a copy of the message. Never rejects. */
+  passOn(message: Message): Promise<boolean>;
 }

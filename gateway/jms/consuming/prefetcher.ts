@@ -13,7 +13,7 @@ import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
 import { Gatherer } from "../gatherer.ts";
 import type { Outcome } from "../performatives.ts";
-import type { DeliveryCounts } from "./delivery-counts.ts";
+import { type DeliveryCounts, getDefaultDelayMs } from "./delivery-counts.ts";
 import type { HeldMessage, Reader, ReaderObserver } from "./held-message.ts";
 import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
 
@@ -188,7 +188,8 @@ export class Prefetcher implements FlowControl {
   }
 
   getCapacity(): number {
-    const credit = this.#sumCredit();
+    const minCredit = this.#observer?.needsPolling && this.#readers.size > 0 ? 1 : 0;
+    const credit = Math.max(minCredit, this.#sumCredit());
     // Messages that wait although a reader has credit are not for it, and must not hold up its own.
     const skippedCount =
       credit > 0 && this.#hasRoom(this.#measureWaiting()) ? this.#waiting.length : 0;
@@ -324,11 +325,12 @@ export class Prefetcher implements FlowControl {
       this.#giveBack(entry);
       return true;
     }
-    const passing = this.#observer?.passOn(message);
-    if (passing !== undefined) {
-      void passing.then((isPassedOn) =>
-        isPassedOn ? entry.finish(undefined) : this.#postponeUnwanted(entry, maxLateReplyDelayMs),
-      );
+    if (this.#observer?.canPassOn(message)) {
+      void this.#observer
+        .passOn(message)
+        .then((isPassedOn) =>
+          isPassedOn ? entry.finish(undefined) : this.#postponeUnwanted(entry, maxLateReplyDelayMs),
+        );
       return true;
     }
     if (this.#observer?.reroute(message)) return false;
@@ -395,9 +397,4 @@ export class Prefetcher implements FlowControl {
 
 function wants(reader: Reader, message: Message): boolean {
   return reader.accepts(message) && !reader.hasDeclined?.(message);
-}
-
-function getDefaultDelayMs(failureCount: number): number {
-  if (failureCount === 1) return 0;
-  return failureCount < 10 ? 1_000 : 30_000;
 }

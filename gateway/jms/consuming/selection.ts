@@ -11,6 +11,7 @@ import { excludeMessages } from "./selector-text.ts";
 /** Each change makes control reconcile the queue, so changes in quick succession share one. */
 const minChangeGapMs = 250;
 const retryMs = 2_000;
+const rankCheckMs = 2_000;
 /** A reset of the exclusions brings back those messages that no other consumer has taken. */
 const minResetGapMs = 60_000;
 
@@ -51,14 +52,19 @@ export class Selection implements ReaderObserver {
     this.#options = options;
   }
 
+  get needsPolling(): boolean {
+    return this.#options.replies?.hasHeldPrefix ?? false;
+  }
+
   /** Resolves when the broker has the first selector. */
   async start(): Promise<void> {
-    const { prefetcher, registry, signal } = this.#options;
+    const { prefetcher, registry, replies, signal } = this.#options;
     await this.#announce();
     registry.checkGrants();
     await registry.waitUntilProcessed(signal);
     prefetcher.observe(this);
     this.onReaderAdded();
+    if (replies) void this.#watchRank(replies);
   }
 
   onReaderAdded(): void {
@@ -67,17 +73,18 @@ export class Selection implements ReaderObserver {
     this.#updateIfChanged();
   }
 
-  passOn(message: Message): Promise<boolean> | undefined {
-    const { prefetcher, replies, onProblem } = this.#options;
+  canPassOn(message: Message): boolean {
+    const { prefetcher, replies } = this.#options;
+    if (!replies || readCamelPrefix(message.correlationId) === undefined) return false;
     const isDeclined = prefetcher.listReaders().some((reader) => reader.accepts(message));
-    if (isDeclined || readCamelPrefix(message.correlationId) === undefined) return undefined;
-    return replies
-      ?.passOn(message)
-      .finally(() => this.#updateIfChanged())
-      .catch((error: Error) => {
-        onProblem(error);
-        return false;
-      });
+    return !isDeclined;
+  }
+
+  async passOn(message: Message): Promise<boolean> {
+    const { replies, onProblem } = this.#options;
+    const isPassedOn = await replies?.passOn(message).catch(onProblem);
+    this.#updateIfChanged();
+    return isPassedOn === true;
   }
 
   reroute(message: Message): boolean {
@@ -105,6 +112,16 @@ export class Selection implements ReaderObserver {
     this.#exclusionsResetAt = Date.now();
     this.#excluded = [message];
     return true;
+  }
+
+  /** Never rejects. */
+  async #watchRank(replies: ReplyRoutes): Promise<void> {
+    const { prefetcher, signal, onProblem } = this.#options;
+    while (!signal.aborted) {
+      await replies.releaseOutranked(prefetcher.listReaders()).catch(onProblem);
+      if (replies.hasHeldPrefix) this.#updateIfChanged();
+      await sleep(rankCheckMs, signal);
+    }
   }
 
   #updateIfChanged(): void {
@@ -143,15 +160,18 @@ export class Selection implements ReaderObserver {
     } = this.#options;
     // The next reader starts another update.
     if (signal.aborted || prefetcher.readerCount === 0) return;
+    const bases = this.#listBaseSelectors();
+    const priority =
+      (await replies?.choosePriority(requested, prefetcher.listReaders())) ?? requested;
+    if (signal.aborted) return;
+    // Nothing may wait between this and `addConsumer`: an empty registry does not announce its close.
     if (this.#needsNewQueue) {
       this.#needsNewQueue = false;
       this.#announced = [];
       registry.withdrawAll();
       prefetcher.leaveQueue();
     }
-    const selectors = this.#listSelectors();
-    const priority = (await replies?.choosePriority(requested)) ?? requested;
-    if (signal.aborted) return;
+    const selectors = this.#listSelectors(bases);
     const changed = selectors.slice(0, this.#announced.length);
     if (this.#hasChanged(changed)) {
       this.#announced.fill(undefined);
@@ -169,8 +189,8 @@ export class Selection implements ReaderObserver {
   }
 
   /** A consumer that has become spare keeps its queue, which may still hold wanted messages. */
-  #listSelectors(): string[] {
-    const selectors = this.#listBaseSelectors().map((base) => {
+  #listSelectors(bases: readonly string[] = this.#listBaseSelectors()): string[] {
+    const selectors = bases.map((base) => {
       const narrowed = excludeMessages(base, this.#excluded);
       return validateSelector(narrowed) ? base : narrowed;
     });

@@ -30,9 +30,23 @@ export function selectCorrelationIds(
 ): string[] {
   const conditions = [
     ...joinInParts(ids.map(quote), ",").map((list) => `JMSCorrelationID IN (${list})`),
-    ...prefixes.map((prefix) => `JMSCorrelationID LIKE '${prefix}%'`),
+    ...prefixes.map(selectPrefix),
   ];
   return joinInParts(conditions, " OR ");
+}
+
+export function selectPrefix(prefix: string): string {
+  return `JMSCorrelationID LIKE '${prefix}%'`;
+}
+
+/** Returns how many of the first ids a client's selector has room for, as Camel writes it. */
+export function countListable(ids: readonly string[]): number {
+  let length = 0;
+  for (const [index, id] of ids.entries()) {
+    length += `JMSCorrelationID='${id}' OR `.length;
+    if (length > maxClientListLength) return index;
+  }
+  return ids.length;
 }
 
 function joinInParts(terms: readonly string[], separator: string): string[] {

@@ -5,7 +5,9 @@ import { toDestinationKey } from "../../../core/destination/destination.ts";
 import type { Message } from "../../../core/message/message.ts";
 
 /**
- * Sends a received message to its queue again, with the same JMS fields but without its broker path.
+ * Sends a received message to its queue again, with the same JMS fields and trace header.
+ * The copy has a new id and delivery count. It lacks the subject, the fair group and what brokers
+ * have recorded, such as the broker path, original destination and bridge trail.
  *
  * Crash window: if the original is not deleted afterwards, the queue has both.
  */
@@ -21,6 +23,7 @@ export async function resendMessage(client: Connection, message: Message): Promi
     groupId: message.groupId,
     groupSequence: message.groupSequence,
     userId: message.userId,
+    traceHeader: message.traceHeader,
   });
   const fields = omitUndefined({
     timestamp,

@@ -1,6 +1,7 @@
 import rhea from "rhea";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createGateway } from "../../../gateway/index.ts";
+import { idleCamelId } from "../../../gateway/jms/consuming/camel-ids.ts";
 import { parseNetworkOrThrow } from "../../../infra/config/read-network.ts";
 import { synthesise } from "../../../local/synthesise.ts";
 import { accountId } from "../../../local/template/resource-type.ts";
@@ -18,9 +19,17 @@ function toId(name: string, number: number): string {
   return `${name}-${String(number).padStart(16, "0")}`;
 }
 
-function select(client: JmsClient, ids: readonly string[]) {
+function select(client: JmsClient, ids: readonly string[], options = {}, address = "replies") {
   const selector = ids.map((id) => `JMSCorrelationID='${id}'`).join(" OR ");
-  return client.createConsumer({ address: "replies", filter: rhea.filter.selector(selector) });
+  return client.createConsumer({ address, filter: rhea.filter.selector(selector) }, options);
+}
+
+/** Starts idle, as Camel does, and then waits for one reply. */
+async function holdPrefix(client: JmsClient, options = {}, address = "replies") {
+  await (await select(client, [idleCamelId], options, address)).close();
+  const consumer = await select(client, [toId(camel, 99)], options, address);
+  await sleep(5_000);
+  return consumer;
 }
 
 /** Keeps four requests pending, and opens a consumer for each reply, as Camel does. */
@@ -137,15 +146,98 @@ describe("Camel's requests", () => {
   });
 
   test("get their replies through the next gateway while a killed one has its lease", async () => {
-    const { startGateway } = await startBroker();
+    const { startGateway, publisher } = await startBroker();
     const killed = await startGateway();
-    await request(await killed.connect(), camel, 4);
+    await holdPrefix(await killed.connect());
     await killed.kill();
     const client = await (await startGateway()).connect();
-    await select(client, [toId(camel, 99)]);
-    await sleep(3_000);
+    await holdPrefix(client);
+    await publisher.send("replies", "late", { correlationId: toId(camel, 1) });
+    await sleep(10_000);
+    await publisher.send("replies", "early", { correlationId: toId(camel, 2) });
+    await sleep(1_000);
+    const consumer = await select(client, [toId(camel, 2)]);
+    await sleep(10_000);
+    expect(consumer.bodies()).toEqual(["early"]);
     const waitsMs = await request(client, camel, 20, client, 100);
     expect(waitsMs.filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(20);
+  });
+});
+
+describe("a prefix route", () => {
+  test("is given up if one Camel context uses two gateways", async () => {
+    const { startGateway } = await startBroker();
+    const clients = [
+      await (await startGateway()).connect(),
+      await (await startGateway()).connect(),
+    ];
+    for (const client of clients) await holdPrefix(client);
+    const waitsMs = await Promise.all(
+      clients.map((client, index) => request(client, camel, 12, client, index * 12)),
+    );
+    expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(24);
+  });
+
+  test("is not taken by a reader of one id", async () => {
+    const { startGateway, publisher } = await startBroker();
+    const application = await holdPrefix(await (await startGateway()).connect());
+    await select(await (await startGateway()).connect(), [toId(camel, 1)], { credit: 0 });
+    await sleep(5_000);
+    await publisher.send("replies", "reply", { correlationId: toId(camel, 99) });
+    await sleep(1_500);
+    expect(application.bodies()).toEqual(["reply"]);
+  });
+
+  test.each([
+    ["without credit", { credit: 0 }, "replies"],
+    ["on a composite", {}, "answers,replies"],
+    ["with their trace", {}, "replies"],
+  ])("passes on the replies of others %s", async (_, options, address) => {
+    const { startGateway, publisher } = await startBroker();
+    await holdPrefix(await (await startGateway()).connect(), options, address);
+    const traceHeader = "Root=1-5759e988-bd862e3fe1be46a994272793";
+    await publisher.send("replies", "reply", { correlationId: toId(camel, 1), traceHeader });
+    await sleep(5_000);
+    const traces: unknown[] = [];
+    await publisher.consume("replies", (message) => void traces.push(message.traceHeader));
+    await sleep(20_000);
+    expect(traces).toEqual([traceHeader]);
+  });
+
+  test("ends with its reader during a move to a new private queue", async () => {
+    let failsViews = false;
+    const { startGateway, publisher } = await startBroker(({ caller, input }) => {
+      if (failsViews && caller?.includes("GATEWAY") && /view/i.test(JSON.stringify(input)))
+        throw new Error("DynamoDB is throttling");
+    });
+    const gateway = await startGateway();
+    const client = await gateway.connect();
+    const holder = await holdPrefix(client);
+    const leaving = await select(client, ["moving"]);
+    await publisher.send("replies", "reply", { correlationId: "moving" });
+    await leaving.take(1);
+    failsViews = true;
+    await leaving.close();
+    await sleep(10_000);
+    expect(gateway.problems).toContainEqual(expect.stringContaining("throttling"));
+    await holder.close();
+    await sleep(5_000);
+    failsViews = false;
+    const next = await select(client, ["moving"]);
+    await sleep(20_000);
+    expect(next.bodies()).toEqual(["reply"]);
+  });
+
+  test("leaves room for 160 other Camel ids, and reports more", async () => {
+    const { startGateway, publisher } = await startBroker();
+    const gateway = await startGateway();
+    const other = "Camel-FFFFFFFFFFFFFFF";
+    const ids = Array.from({ length: 200 }, (_, index) => toId(other, index));
+    const consumer = await select(await gateway.connect("app"), [toId(camel, 0), ...ids]);
+    await publisher.send("replies", "reply", { correlationId: toId(other, 159) });
+    await sleep(10_000);
+    expect(consumer.bodies()).toEqual(["reply"]);
+    expect(gateway.problems).toEqual([expect.stringMatching(/"app" .* 200 .*replies.* first 163/)]);
   });
 });
 

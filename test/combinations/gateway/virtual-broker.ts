@@ -16,16 +16,19 @@ type Consumer = Awaited<ReturnType<JmsClient["createConsumer"]>>;
 const region = "us-east-1";
 const us = {
   region,
-  queues: ["replies"],
+  queues: ["replies", "answers"],
   topics: ["prices", "news", "ordered.fifo"],
   largeMessages: true,
   deployment: { restrictConsumers: true },
-  destinationPolicies: [{ destination: "topic://>", redeliveryPolicy: { maximumRedeliveries: 1 } }],
+  destinationPolicies: [
+    { destination: "topic://>", redeliveryPolicy: { maximumRedeliveries: 1 } },
+    { destination: "topic://news", redeliveryPolicy: { initialRedeliveryDelay: 60_000 } },
+  ],
 };
 let stacks: readonly Stack[] | undefined;
 
 /** Deploys a broker with the default `subscriptionGrace`, in memory and on a virtual clock. */
-export async function startBroker() {
+export async function startBroker(onCall?: (call: Call) => void) {
   stacks ??= synthesise(
     parseNetworkOrThrow({ network: "shop", brokers: { us } }, accountId),
     {},
@@ -39,6 +42,7 @@ export async function startBroker() {
     if (killed.has(call.caller)) throw new Error("the process has been killed");
     if (call.operation === "ReceiveMessage" && Date.now() < receivesFailUntil)
       throw new Error("SQS is throttling");
+    onCall?.(call);
     calls.push(call);
   });
   for (const stack of stacks) await aws.deploy(stack);
