@@ -45,6 +45,8 @@ export class Backlog {
   #size = 0;
   #bytes = 0;
   #activeCount = 0;
+  /** Messages in their redelivery delay, which use no credit. */
+  #delayedCount = 0;
 
   constructor(options: BacklogOptions) {
     this.#options = options;
@@ -79,7 +81,8 @@ export class Backlog {
 
   #hasRoom(): boolean {
     const { budget, prefetcher } = this.#options;
-    return this.#load < 1 && (!budget.isSpent || this.#size < prefetcher.getCapacity());
+    const dueCount = this.#size - this.#delayedCount;
+    return this.#load < 1 && (!budget.isSpent || dueCount < prefetcher.getCapacity());
   }
 
   async #deliver(delivery: Delivery, bytes: number): Promise<void> {
@@ -107,7 +110,10 @@ export class Backlog {
       this.#startTurns();
       if (result === "dead-lettered") this.#options.onDeadLettered(message);
       if (typeof result === "string") return;
+      this.#delayedCount += 1;
+      if (result.later > 0) this.#refill();
       await sleep(result.later, signal);
+      this.#delayedCount -= 1;
     }
   }
 

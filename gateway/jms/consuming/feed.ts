@@ -22,7 +22,7 @@ import { Prefetcher } from "./prefetcher.ts";
 import { RecentMap } from "./recent-map.ts";
 import { waitForRouting } from "./routing.ts";
 
-const diskRetryMs = 5_000;
+const diskCheckMs = 5_000;
 const diskReportMs = 60_000;
 /** If the disk fails, the receives in flight can overfill a backlog by about this much. */
 const maxFetchedMessages = 320;
@@ -43,6 +43,8 @@ interface Subscriber {
   readonly number: number;
   readonly prefetcher: Prefetcher;
   readonly backlog: Backlog;
+  /** What it had on disk at the last warning. It is 0 again once the subscriber has caught up. */
+  reportedBytes: number;
   matches(message: Message): boolean;
 }
 
@@ -65,7 +67,7 @@ export class Feed implements Relay {
   readonly #onUnused: () => void;
   readonly #stopping = new AbortController();
   readonly #capacityListeners: (() => void)[] = [];
-  readonly #diskTimer = setInterval(() => this.#retryDisk(), diskRetryMs).unref();
+  readonly #diskTimer = setInterval(() => this.#checkDisk(), diskCheckMs).unref();
   /** The numbers of the subscribers that dead-lettered a message. Only they get its redrive. */
   readonly #deadLettered = new RecentMap<readonly number[]>();
   #subscribers: readonly Subscriber[] = [];
@@ -82,7 +84,7 @@ export class Feed implements Relay {
   }
 
   /** Messages stay in SQS while no subscriber needs them yet, or one cannot store them. */
-  get isBehind(): boolean {
+  get isPaused(): boolean {
     return !this.#isNeeded() || this.#findDiskError() !== undefined;
   }
 
@@ -106,7 +108,7 @@ export class Feed implements Relay {
         this.#deadLettered.set(key, [...(this.#deadLettered.get(key) ?? []), number]);
       },
     });
-    const subscriber: Subscriber = { number, prefetcher, backlog, matches };
+    const subscriber: Subscriber = { number, prefetcher, backlog, reportedBytes: 0, matches };
     this.#subscribers = [...this.#subscribers, subscriber];
     return prefetcher;
   }
@@ -120,7 +122,7 @@ export class Feed implements Relay {
   }
 
   getCapacity(): number {
-    if (this.isBehind) return 0;
+    if (this.isPaused) return 0;
     return Math.min(maxFetchedMessages, Math.ceil(maxFetchedBytes / this.#lastMessageBytes));
   }
 
@@ -163,6 +165,24 @@ export class Feed implements Relay {
     subscriber.prefetcher.stop();
     if (this.#subscribers.length === 0 && !this.isKept) this.#onUnused();
     else this.#wake();
+  }
+
+  #checkDisk(): void {
+    this.#retryDisk();
+    for (const subscriber of this.#subscribers) this.#reportPaging(subscriber);
+  }
+
+  #reportPaging(subscriber: Subscriber): void {
+    const { pagedBytes } = subscriber.backlog.overflow;
+    if (pagedBytes === 0) subscriber.reportedBytes = 0;
+    if (pagedBytes === 0 || pagedBytes < 2 * subscriber.reportedBytes) return;
+    subscriber.reportedBytes = pagedBytes;
+    const [reader] = subscriber.prefetcher.listReaders();
+    const text =
+      `client ${JSON.stringify(reader?.connection.clientID)} is behind with ` +
+      `${toDestinationKey(this.#topic)}, and has ${pagedBytes} bytes paged to TMPDIR: ` +
+      "speed up or close its subscriber before the disk is full";
+    this.#context.onProblem(new Error(text));
   }
 
   #retryDisk(): void {

@@ -59,10 +59,10 @@ export class Feeds {
     await this.#closing.drain();
   }
 
-  /** A feed that is behind would give a new subscriber old messages. */
+  /** A paused feed would give a new subscriber old messages. */
   #findOrStart(topic: Destination): Feed {
     const key = toDestinationKey(topic);
-    for (const [feed, name] of this.#topicByFeed) if (name === key && !feed.isBehind) return feed;
+    for (const [feed, name] of this.#topicByFeed) if (name === key && !feed.isPaused) return feed;
     const feed: Feed = new Feed(this.#resources, topic, () => this.#stop(feed));
     this.#topicByFeed.set(feed, key);
     feed.opened.catch((error) => this.#stop(feed, error));

@@ -14,6 +14,10 @@ export class Overflow {
     return this.#files.length === 0 && this.#unwritten.length === 0;
   }
 
+  get pagedBytes(): number {
+    return this.#files.reduce((sum, { unreadBytes }) => sum + unreadBytes, 0);
+  }
+
   /** While it is set, further entries use memory, so the caller must stop fetching them. */
   get writeError(): unknown {
     return this.#unwritten.length > 0 ? this.#lastError : undefined;

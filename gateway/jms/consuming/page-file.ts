@@ -35,6 +35,10 @@ export class PageFile {
     return !this.#hasFailed && this.#writtenBytes < maxFileBytes;
   }
 
+  get unreadBytes(): number {
+    return this.#writtenBytes - this.#readBytes;
+  }
+
   get isEmpty(): boolean {
     return this.#readBytes === this.#writtenBytes;
   }

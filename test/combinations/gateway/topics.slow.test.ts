@@ -151,6 +151,7 @@ describe("the subscribers of a topic", () => {
 
 describe("a subscriber that takes no messages", () => {
   const limits = { maxBufferedBytes: 2_000 };
+  const paging = /client "app" .* topic:\/\/prices.* \d+ bytes/;
 
   test.each([
     ["the gateway's limit", limits, 1, 60],
@@ -169,7 +170,32 @@ describe("a subscriber that takes no messages", () => {
     await stalled.take(count + 1);
     const bodies = stalled.bodies().map((body) => body.trim());
     expect(bodies.sort()).toEqual([...numbered(count), "last"].sort());
-    expect(gateway.problems).toEqual([]);
+    expect(gateway.problems.filter((problem) => !paging.test(problem))).toEqual([]);
+  });
+
+  test("is reported when paging starts, and each time that it doubles", async () => {
+    const { client, gateway, publisher } = await start({ limits, topics: ["prices"] });
+    await client.createConsumer(topic("prices"), { credit: 0 });
+    const reportCounts = [];
+    for (const count of [4, 1, 4]) {
+      await Promise.all(
+        numbered(count).map((body) => publisher.publish("prices", body.padEnd(3_000))),
+      );
+      await sleep(10_000);
+      reportCounts.push(gateway.problems.filter((problem) => paging.test(problem)).length);
+    }
+    expect(reportCounts).toEqual([1, 1, 2]);
+  });
+
+  test("does not make another one wait for its own redelivery delay", async () => {
+    const { client, publisher } = await start({ limits });
+    await client.createConsumer(topic("news"), { credit: 0 });
+    const healthy = await client.createConsumer(topic("news"), { credit: 1 });
+    await publisher.publish("news", "failing".padEnd(3_000));
+    await settle(await healthy.take(1), "fail");
+    healthy.receiver.add_credit(1);
+    await publisher.publish("news", "next");
+    expect((await healthy.take(2)).message.body.trim()).toBe("next");
   });
 
   test("keeps its FIFO order and large bodies, and makes others wait only without a disk", async () => {
