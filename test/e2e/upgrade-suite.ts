@@ -29,6 +29,9 @@ import { scratchFolder } from "../support/scratch-folder.ts";
 const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
 const polling = { timeout: 150_000, interval: 250 };
 
+/** One test makes four deployments, which share two cores with another test file. */
+export const upgradeTimeoutMs = 900_000;
+
 const fifoBacklog = ["before 1", "before 2", "before 3"];
 
 /** Deploys a released version, and upgrades its brokers to this checkout while messages flow. */
