@@ -53,11 +53,15 @@ export function openTables(ports: ControlPorts, count: Count): TablePorts {
   };
 }
 
-/** A real deployment stores the features, but the simulator's leaves them out. */
+/**
+ * A real deployment stores the features and keeps the summary, but the simulator's does neither.
+ * The read bypasses the summary, because the write would otherwise look like an upgrade from 0.3.
+ */
 function storeFeatures(net: SimulatedNetwork, id: string): Promise<void> {
-  const { stateStore } = openTables(net.broker(id).control, () => {});
+  const { control } = net.broker(id);
+  const { write } = openTables(control, () => {}).stateStore;
   return updateBrokerRecord(
-    stateStore,
+    { ...control.stateStore, write },
     (stored) => stored && { ...stored, features: brokerFeatures },
   );
 }
