@@ -61,7 +61,7 @@ export async function listHandlerEntries(): Promise<string[]> {
 export const handlerBuildOptions = {
   bundle: true,
   minify: bundling.minify,
-  plugins: [addStackNames()],
+  plugins: [addStackNames(), sdkVersionsOnly],
   platform: "node",
   format: bundling.format,
   target: bundling.target,
@@ -69,7 +69,6 @@ export const handlerBuildOptions = {
   outExtension: { ".js": ".mjs" },
   alias: moduleAliases,
   banner: { js: bundling.banner },
-  plugins: [sdkVersionsOnly],
   logLevel: "warning",
 } satisfies BuildOptions;
 
