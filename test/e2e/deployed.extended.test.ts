@@ -109,9 +109,9 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
   };
   const receiveFrom = (broker: BrokerName, queue: string, count: number) =>
     receiveBodies(getSqs(broker), at(broker).queueUrl(at(broker).queue(queue)), count, timeoutMs);
-  const waitForIdleControl = (broker: BrokerName, addresses = at(broker)) => {
+  const waitForIdleControl = (broker: BrokerName) => {
     const countEvents = () =>
-      countMessages({ network: running(), at }, broker, addresses.controlQueue);
+      countMessages({ network: running(), at }, broker, at(broker).controlQueue);
     return waitUntil(async () => (await countEvents()) === 0, timeoutMs);
   };
   /** Sends Delete to the stack's custom resource and returns its error message, if any. */
@@ -389,8 +389,6 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
           MessageBody: "still here",
         }),
       );
-      // Unlike CloudFormation, MiniStack goes on to delete the role of a function that still runs.
-      await waitForIdleControl("us", kept);
       await expect(cloud.destroy(alone, `spanmq-${aloneNetwork}-us`)).rejects.toThrow(
         /broker us still holds messages.*: spanmq-\w+alone-us-q-kept \(1\)\./,
       );

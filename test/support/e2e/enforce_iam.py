@@ -14,6 +14,7 @@ from urllib.parse import parse_qs
 from ministack import app
 from ministack.core import iam_actions, iam_evaluator
 from ministack.services import lambda_svc, s3, sqs, tagging
+from ministack.services.cloudformation import stacks
 
 
 def replace(module, name):
@@ -167,6 +168,21 @@ def check_poller(role_arn, queue_arn):
         call = iam_evaluator.EvalContext(role_arn, "AssumedRole", account, action, queue_arn, region)
         if iam_evaluator.evaluate(call, policies).decision != "Allow":
             record_denial(role_arn, action, queue_arn)
+
+
+refused_stacks = set()
+
+
+@replace(stacks, "_delete_resource")
+def keep_roles_after_refusal(original, kind, physical_id, properties, stack=None, logical_id=None):
+    """CloudFormation keeps what a failed resource depends on. MiniStack would delete its roles."""
+    if stack in refused_stacks and kind.startswith("AWS::IAM::"):
+        return None
+    try:
+        return original(kind, physical_id, properties, stack, logical_id)
+    except Exception:
+        refused_stacks.add(stack)
+        raise
 
 
 parse_policy_text = functools.cache(iam_evaluator.parse_policy_document)
