@@ -55,7 +55,7 @@ export function listMissedFigures(
 const tolerance = 1e-6;
 
 function isInRange(measure: Measure, level: keyof Limit): boolean {
-  const [min = 0, max = Number.POSITIVE_INFINITY] = getRange(measure, level);
+  const [min = -Infinity, max = Infinity] = getRange(measure, level);
   return measure.value >= min && measure.value <= max + tolerance;
 }
 

@@ -66,7 +66,7 @@ export function countUnprotectedCalls(seconds: number): Promise<Figure[]> {
       return sendAndSettle(send);
     });
     const what = "standby calls in a network without a standby";
-    return [{ what, value: calls - expectedReads, unit: "calls", atMost: 0 }];
+    return [{ what, value: calls - expectedReads, unit: "calls", atLeast: 0, atMost: 0 }];
   };
   return runOnModelNetwork(scenario, { configuration: networks.unprotected });
 }

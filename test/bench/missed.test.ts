@@ -199,3 +199,8 @@ test("the report lists a missed goal whose floor holds", () => {
   );
   expect(report(link(0.85))).toContain("No goal is missed.");
 });
+
+test("a feature that saves money misses no floor", () => {
+  const costs = [{ name: "larger batches", items: {}, dollars: -0.78 }];
+  expect(findMissed({ machine, standby: { figures: [], costs } }, "floor")).toEqual([]);
+});
