@@ -5,7 +5,7 @@ import { report } from "../../bench/report.ts";
 const machine = { cores: 2, node: "v24.0.0", platform: "linux x64" };
 
 test("a part that wasn't measured has no table", () => {
-  expect(report({ machine })).toBe("2 cores, Node v24.0.0, linux x64");
+  expect(report({ machine })).toBe("2 cores, Node v24.0.0, linux x64\n\nNo goal is missed.");
 });
 
 test("prints each part as a Markdown table", () => {
@@ -18,7 +18,7 @@ test("prints each part as a Markdown table", () => {
     ],
     bundles: [{ handler: "dispatch", bytes: 645_375, loadMs: 74.4 }],
   });
-  expect(text.split("\n\n").slice(1)).toEqual([
+  expect(text.split("\n\n").slice(1, -1)).toEqual([
     [
       "| in a second of CPU | SpanMQ      |",
       "| ------------------ | ----------- |",
