@@ -1,7 +1,7 @@
 import { SourceMap } from "node:module";
 import type { FunctionNames } from "../../functions/shared/stack-names.ts";
 
-/** Declared functions and assigned arrow functions. Minification keeps the names of methods. */
+/** Matches the functions that minification renames. Methods keep their names. */
 const definitions = [
   /(?<start>)\b(?:async )?function[ *](?<name>[\w$]+)\(/dg,
   /(?<![\w$.])(?<name>[\w$]+)=(?<start>)(?:async ?)?(?:[\w$]+|\([^()]*\))=>/dg,

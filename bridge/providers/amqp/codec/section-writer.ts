@@ -23,7 +23,7 @@ const maxAscii = 0x7f;
  * short ASCII text itself, because rhea would allocate objects for each. rhea writes the rest.
  */
 export class SectionWriter extends InPlaceWriter {
-  /** For an empty list, rhea has a shorter form. */
+  /** Writes a section that is an AMQP list. The bytes match rhea's unless `fields` is empty. */
   writeList(name: SectionName, fields: readonly Field[]): void {
     const start = this.#openSection(name, typeCodes.list, fields.length);
     for (const field of fields) this.#writeField(field);
