@@ -5,6 +5,7 @@ import { findSubscriptionBlockers } from "../../core/broker/control/clients/read
 import {
   createDeliveryTest,
   findOwnSubscription,
+  isDelivered,
   type OwnSubscription,
 } from "../../core/broker/standby/jobs/own-subscriptions.ts";
 import { durableRows } from "../../core/broker/state/rows.ts";
@@ -80,7 +81,15 @@ export function addSubscriptions(
         `${describeCount(count)} may get ${count.possibleRepeats} of its messages twice. They ` +
         `reached ${result.broker} when SNS may not have delivered to the subscription there.`,
     );
-  const warning = [result.warning, ...problems, ...repeats].filter(Boolean).join("\n");
+  const skips = counts
+    .filter(({ unconfirmed }) => unconfirmed)
+    .map(
+      (count) =>
+        `${describeCount(count)} should already have ${count.unconfirmed} messages from its first ` +
+        `15 minutes at ${result.broker}, so they are not sent again. If SNS was slow to start and ` +
+        "any is missing, use spanmq replay with --subscription.",
+    );
+  const warning = [result.warning, ...problems, ...repeats, ...skips].filter(Boolean).join("\n");
   return {
     ...result,
     total: counts.reduce((sum, { total }) => sum + total, result.total),
@@ -194,7 +203,7 @@ async function transfer(
   [source, target]: Pair,
   subscription: OwnSubscription,
   options: WaitOptions,
-): Promise<Pick<RecoveryCount, "total" | "sent" | "possibleRepeats">> {
+): Promise<Pick<RecoveryCount, "total" | "sent" | "possibleRepeats" | "unconfirmed">> {
   const { stateStore, config, readClaim } = target;
   const own = await createSubscription(target, subscription, options);
   await waitFor(options, async () => {
@@ -216,14 +225,21 @@ async function transfer(
     signal: options.signal,
   };
   const records = { self: config.broker, stateStore, hash: sha256, readClaim };
-  const hasHad = createDeliveryTest(records, own);
+  const findState = createDeliveryTest(records, own);
   let possibleRepeats = 0;
+  let unconfirmed = 0;
   const { moved } = await moveDurable(network, request, async (message, heldAt) => {
-    const answer = await hasHad(message, heldAt);
-    if (answer === "unknown") possibleRepeats++;
-    return answer === "yes";
+    const state = await findState(message, heldAt);
+    if (state === "unknown") possibleRepeats++;
+    if (state === "unconfirmed") unconfirmed++;
+    return isDelivered(state);
   });
-  return { total: moved, sent: moved, ...(possibleRepeats > 0 && { possibleRepeats }) };
+  return {
+    total: moved,
+    sent: moved,
+    ...(possibleRepeats > 0 && { possibleRepeats }),
+    ...(unconfirmed > 0 && { unconfirmed }),
+  };
 }
 
 /** @param check Returns what it is waiting for, if anything. */

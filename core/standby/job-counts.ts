@@ -53,6 +53,7 @@ export function addSubscriptionCount(counts: readonly JobCount[], count: JobCoun
     "skipped",
     "beforeSince",
     "possibleRepeats",
+    "unconfirmed",
   ] as const)
     if (field in sum) sum[field] = (previous[field] ?? 0) + (added[field] ?? 0);
   if (previous.oldestAt) sum.oldestAt = Math.min(previous.oldestAt, added.oldestAt ?? Infinity);

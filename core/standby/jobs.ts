@@ -84,6 +84,8 @@ export interface JobCount {
   readonly beforeSince?: number;
   /** The part of `total` that a subscription may have had from SNS already. */
   readonly possibleRepeats?: number;
+  /** The messages left out because SNS should have delivered them to a new subscription. */
+  readonly unconfirmed?: number;
   /** When the oldest message was copied. */
   readonly oldestAt?: number;
   /** False if no consumer has sent a receipt, so consumed messages look unconsumed. */

@@ -235,6 +235,15 @@ describe("a finished job", () => {
     expect(warning).toContain("app:audit) may get 2 of its messages twice. They reached eu");
   });
 
+  test("says how to get the messages that a slow SNS may have missed", async () => {
+    const subscriptions = [{ ...count, subscription: "app:audit", unconfirmed: 2 }];
+    const { admin } = setUp({ outcome: { subscriptions } });
+    const { warning } = await admin.promote({ from: "us", to: "eu" });
+    expect(warning).toMatch(
+      /app:audit\) should already have 2 messages.*replay with --subscription/,
+    );
+  });
+
   test("passes `sinceFor` to the standby, and refuses it without `since`", async () => {
     const { admin, jobs } = setUp({});
     const request = { from: "us", to: "eu", sinceFor: "orders.>" };

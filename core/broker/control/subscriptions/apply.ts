@@ -122,8 +122,17 @@ async function subscribe(
   if (wasChanging && result.arn !== undefined && result.arn !== previous.arn)
     await reportGap(ports.stateStore, [previous], now);
   const subscribed = { ...buildSubscribedRecord(context, desired, previous), ...result };
+  if (previous && isUninterrupted(previous, subscribed))
+    subscribed.effectiveAt = previous.effectiveAt;
   await recordSubscribed(ports, snapshot.key, id, subscribed, revision);
   return "done";
+}
+
+/** Whether SNS still had a client's subscription. A promotion needs to know since when. */
+function isUninterrupted(previous: SubscriptionRecord, next: SubscriptionRecord): boolean {
+  if (previous.target.to !== "own-queue" || previous.state !== "subscribed") return false;
+  const isSameArn = next.arn !== undefined && next.arn === previous.arn;
+  return isSameArn && next.filter?.policy === previous.filter?.policy;
 }
 
 /** Builds the "subscribing" row. Its filter is one that SNS may apply if the next call fails. */

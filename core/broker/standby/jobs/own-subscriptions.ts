@@ -55,20 +55,29 @@ export interface DeliveryRecords {
   readClaim(key: ClaimKey): Promise<ClaimRecord<unknown> | undefined>;
 }
 
+/** Whether a subscription's queue has had a message. */
+export type DeliveryState =
+  | "delivered"
+  /** SNS has delivered it, unless the subscription took longer than `subscriptionGrace` to start. */
+  | "unconfirmed"
+  /** It was published before the subscription was ready, so SNS may have delivered it. */
+  | "unknown"
+  /** It has not been published here. SNS will deliver it if it still arrives. */
+  | "expected"
+  | "missing";
+
 /** The longest delay that AWS documents for a change of an SNS subscription. */
 const snsPropagationMs = 15 * 60_000;
 
 /**
- * Returns a test for whether a subscription's queue has had a message that another broker held at
- * `heldAt`. The feed and promotions record their deliveries under one key.
- *
- * SNS records none. A subscription that it serves has had a message only if this broker published it
- * while SNS was certain to deliver. In doubt the answer is `unknown`: callers send and count those.
+ * Returns a test for a message that another broker held at `heldAt`. The feed and promotions record
+ * their deliveries under one key. SNS records none, so a subscription that it serves has had the
+ * messages that this broker published once the subscription was ready.
  */
 export function createDeliveryTest(
   { self, stateStore, hash, readClaim }: DeliveryRecords,
   { queue, madeAt }: OwnSubscription,
-): (message: Message, heldAt: number) => Promise<"yes" | "no" | "unknown"> {
+): (message: Message, heldAt: number) => Promise<DeliveryState> {
   const id = getSubscriptionId({ to: "own-queue", queue });
   const rows = new Map<DestinationKey, Promise<Stored<SubscriptionRecord> | undefined>>();
   const isSettled = async (claim: ClaimRecord<unknown> | undefined): Promise<boolean> => {
@@ -77,29 +86,36 @@ export function createDeliveryTest(
   };
   return async (message, heldAt) => {
     const recorded = await readClaim(getRecordedKey({ queue, madeAt }, message, hash));
-    if (await isSettled(recorded)) return "yes";
+    if (await isSettled(recorded)) return "delivered";
     const topic = toDestinationKey(message.destination);
     if (!rows.has(topic)) rows.set(topic, subscriptionRows(stateStore, topic).read(id));
     const row = (await rows.get(topic))?.value;
-    if (!row || row.isRecorded) return "no";
+    if (!row || row.isRecorded) return "missing";
 
-    const certainFrom = getCertainTime(row, madeAt);
+    const readyAt = getReadyTime(row, madeAt);
+    const getState = (publishedAt: number): DeliveryState => {
+      if (publishedAt < readyAt) return "unknown";
+      return publishedAt < readyAt + snsPropagationMs ? "unconfirmed" : "delivered";
+    };
     // A message that is published here has no claim, and its producer's clock may be ahead.
-    if (message.brokerPath[0] === self) {
-      if (heldAt < madeAt) return "no";
-      return Math.min(message.timestamp, heldAt) >= certainFrom ? "yes" : "unknown";
-    }
+    if (message.brokerPath[0] === self)
+      return heldAt < madeAt ? "missing" : getState(Math.min(message.timestamp, heldAt));
     const arrival = await readClaim(getArrivalKey(message, "inbound", message.destination));
-    if (!arrival || arrival.claimedAt < madeAt) return "no";
-    return arrival.claimedAt >= certainFrom && (await isSettled(arrival)) ? "yes" : "unknown";
+    if (!arrival) return heldAt < readyAt ? "missing" : "expected";
+    if (arrival.claimedAt < madeAt) return "missing";
+    return (await isSettled(arrival)) ? getState(arrival.claimedAt) : "unknown";
   };
 }
 
-/** Returns the time from which a subscription is certain to have had its topic's messages. */
-function getCertainTime(row: SubscriptionRecord, madeAt: number): number {
+export function isDelivered(state: DeliveryState): boolean {
+  return state === "delivered" || state === "unconfirmed";
+}
+
+/** Returns the time since which SNS has served a subscription without a gap. */
+function getReadyTime(row: SubscriptionRecord, madeAt: number): number {
   const { state, unwantedSince, doubtedFrom, effectiveAt } = row;
   if (state !== "subscribed" || unwantedSince !== undefined || doubtedFrom !== undefined)
     return Infinity;
   // The row can outlast an earlier subscription with the same name.
-  return Math.max(effectiveAt, madeAt) + snsPropagationMs;
+  return Math.max(effectiveAt, madeAt);
 }

@@ -35,11 +35,13 @@ import { claimDeliveries } from "./delivery-claims.ts";
 import { flushJournal, type Job } from "./job.ts";
 import {
   createDeliveryTest,
+  type DeliveryState,
   findOwnSubscription,
+  isDelivered,
   type OwnSubscription,
 } from "./own-subscriptions.ts";
 import { scanCopies } from "./retained.ts";
-import { sendToSubscription } from "./send.ts";
+import { sendPromoted, type TopicCopy } from "./send-promoted.ts";
 
 // The part of a promotion that recovers durable subscriptions.
 
@@ -59,13 +61,11 @@ interface TopicStay extends Stay {
   readonly siblings: readonly Stay[];
 }
 
-type Copy = readonly [Stay & { readonly mayRepeat?: boolean }, Message | undefined];
-
 /** How long a new subscription may take beyond `subscriptionGrace`. */
 const collectingPatienceMs = 90_000;
 
 /** Decides what becomes of the copies that a subscription lacks. Returns what to add to its count. */
-type CopyHandler = (recovery: Recovery, copies: readonly Copy[]) => Promise<Partial<JobCount>>;
+type CopyHandler = (recovery: Recovery, copies: readonly TopicCopy[]) => Promise<Partial<JobCount>>;
 
 /**
  * Counts what the subscriptions would get. Returns false if time ran out. The count reads all of
@@ -231,11 +231,14 @@ function scanTopic(
       const candidates = open.filter(
         (stay) => isOpen(recovery, stay) && !hasConsumedSibling(recovery, stay, messages),
       );
-      const lacking = await selectLacking(job, recovery, candidates, messages);
+      const matching = await selectMatching(job, recovery, candidates, messages);
+      const unconfirmed = countState(matching, "unconfirmed");
+      if (unconfirmed > 0) addCount(job, recovery, { unconfirmed });
+      const lacking = keepFirstSends(matching.filter(([{ state }]) => !isDelivered(state)));
       if (lacking.length === 0) continue;
       const copies = lacking.filter(([{ at }]) => at >= startTime);
       const skipped = lacking.length - copies.length;
-      const possibleRepeats = copies.filter(([{ mayRepeat }]) => mayRepeat).length;
+      const possibleRepeats = countState(copies, "unknown");
       const hasReceipts = lacking.every(([stay]) => wouldHaveReceipt(recovery, index, stay));
       addCount(job, recovery, {
         total: copies.length,
@@ -297,27 +300,31 @@ function wouldHaveReceipt(recovery: Recovery, index: QueueIndex | undefined, sta
 }
 
 /** A copy that cannot be read is kept, so that it is reported. */
-async function selectLacking(
+async function selectMatching(
   { context }: PromoteJob,
   { selector, own }: Recovery,
   stays: readonly Stay[],
   messages: ReadonlyMap<Stay, Message>,
-): Promise<Copy[]> {
+): Promise<TopicCopy[]> {
   const { identity, stateStore, claims } = context;
   const matches = selector === undefined ? () => true : compileSelector(selector);
-  const hasHad =
+  const findState =
     own && createDeliveryTest({ ...identity, stateStore, readClaim: claims.read }, own);
-  const copies = await mapConcurrently(stays, 64, async (stay): Promise<Copy[]> => {
+  const copies = await mapConcurrently(stays, 64, async (stay): Promise<TopicCopy[]> => {
     const message = messages.get(stay);
     if (message && !matches(message)) return [];
-    const answer = message && (await hasHad?.(message, stay.at));
-    return answer === "yes" ? [] : [[{ ...stay, mayRepeat: answer === "unknown" }, message]];
+    const state = message && findState ? await findState(message, stay.at) : "missing";
+    return [[{ ...stay, state }, message]];
   });
-  return keepFirstSends(copies.flat());
+  return copies.flat();
+}
+
+function countState(copies: readonly TopicCopy[], state: DeliveryState): number {
+  return copies.filter(([stay]) => stay.state === state).length;
 }
 
 /** A `sync` client copies each send of a `deduplicationId`, and a lost primary merges none. */
-function keepFirstSends(copies: readonly Copy[]): Copy[] {
+function keepFirstSends(copies: readonly TopicCopy[]): TopicCopy[] {
   const sends = groupBy(copies, ([stay, message]) =>
     message ? getDeduplicationId(message) : stay,
   );
@@ -327,22 +334,16 @@ function keepFirstSends(copies: readonly Copy[]): Copy[] {
 async function sendRecovered(
   job: PromoteJob,
   recovery: Recovery,
-  copies: readonly Copy[],
+  copies: readonly TopicCopy[],
 ): Promise<Partial<JobCount>> {
   const { context, request } = job;
   const { own, queue } = recovery;
   // It was created after this step had listed the subscriptions.
   if (!own) throw new Error(`subscription ${queue} is not ready yet`);
-  const toPromoted = (message: Message): Message => ({
-    ...message,
-    brokerPath: [...message.brokerPath, request.from],
-    recovery: "promoted",
-  });
-  const promoted = copies.map(([stay, message]): Copy => [stay, message && toPromoted(message)]);
   const readable = copies.flatMap(([, message]) => message ?? []);
   await claimDeliveries(context, own, readable);
-  const { sent, failures, error } = await sendToSubscription(context, own, promoted);
-  const messages = new Map(copies);
+  const { sent, failures, error } = await sendPromoted(context, request.from, own, copies);
+  const messages = new Map<Stay, Message | undefined>(copies);
   const keys = sent.map((stay) => ({
     key: getRecordedKey(own, messages.get(stay) as Message, context.identity.hash),
   }));

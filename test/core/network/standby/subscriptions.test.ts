@@ -213,7 +213,7 @@ describe("a promotion of durable subscriptions", () => {
   );
 
   it.each(["us", "eu"])(
-    "repeats what SNS may have missed from %s, for a subscription older than the policy",
+    "reports what a slow SNS may have missed from %s, for a subscription older than the policy",
     async (publisher) => {
       const net = await start(network({ destinationPolicies: [] }), 5 * minuteMs);
       await net.visit("us");
@@ -231,8 +231,8 @@ describe("a promotion of durable subscriptions", () => {
 
       const job = await net.promote("us", "eu", { since: "all" });
 
-      expect(subscriber.bodies().slice(2).toSorted()).toEqual(["doubtful", "missed"]);
-      expect(job.subscriptions).toMatchObject([{ sent: 2, possibleRepeats: 2 }]);
+      expect(subscriber.bodies()).toEqual(["doubtful", "certain"]);
+      expect(job.subscriptions).toMatchObject([{ sent: 0, unconfirmed: 2 }]);
     },
   );
 
@@ -677,5 +677,63 @@ describe("the list of a primary's subscriptions", () => {
     } as const;
     expect(decodeRecord(encodeEntry(entry), "broker")).toEqual([entry]);
     expect(decodeRecord(encodeEntry(entry), "client")).toBeUndefined();
+  });
+});
+
+describe.each([prices, ticks])("a subscription to %s that SNS serves at the standby", (topic) => {
+  async function startBeforePolicy() {
+    const net = await start(network({ destinationPolicies: [] }));
+    const subscriber = await net.subscribe("eu", topic);
+    const bystander = await net.subscribe("eu", topic, { durable: other });
+    for (const broker of ["eu", "us"]) await net.redeploy(broker, network({}, {}, "sync"));
+    await net.visit("us", topic);
+    return { net, subscriber, bystander };
+  }
+
+  it("gets no repeat of its first messages", async () => {
+    const { net, subscriber } = await startBeforePolicy();
+    await net.publish(["crossed"], topic);
+    await net.publish(["local"], topic, "eu");
+    net.lose();
+
+    await net.promote("us", "eu");
+
+    expect(subscriber.bodies()).toEqual(["crossed", "local"]);
+  });
+
+  it("gets no repeat after control has verified it again", async () => {
+    const { net, subscriber } = await startBeforePolicy();
+    await net.run(20 * minuteMs);
+    await net.publish(["crossed"], topic);
+    const rows = subscriptionRows(net.broker("eu").stateStore, topic);
+    for (const row of await rows.list())
+      await rows.write(row.id, { ...row.value, doubtedFrom: 0 }, row);
+    await net.visit("eu", topic, { durable: { ...durable, subscriptionName: "third" } });
+    net.lose();
+
+    const job = await net.promote("us", "eu");
+
+    expect(subscriber.bodies()).toEqual(["crossed"]);
+    expect(job.subscriptions).toBeUndefined();
+  });
+
+  it("gets a recovered message once, although the old primary forwards it later", async () => {
+    const { net, subscriber, bystander } = await startBeforePolicy();
+    const moved = { durable: { ...durable, subscriptionName: "moved" } };
+    await net.visit("us", topic, moved);
+    const producer = net.connect("us");
+    net.stall("us");
+    await producer.send(topic, "m", { deduplicationId: "d", groupId: "g" });
+    net.lose();
+
+    await net.promote("us", "eu");
+    await net.run(3_000);
+    expect(subscriber.bodies()).toEqual(["m"]);
+    net.heal("us");
+    net.resume("us");
+    await net.run(10 * minuteMs);
+
+    expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], ["m"]]);
+    expect(await net.visit("eu", topic, moved)).toEqual(["m"]);
   });
 });
