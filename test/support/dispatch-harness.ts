@@ -1,5 +1,6 @@
 import { createSigner, createVerifier, generateSigningKey } from "../../aws/crypto/keys.ts";
 import type { DrainPorts } from "../../core/broker/dispatch/drain/drain.ts";
+import { CopyCollector } from "../../core/broker/standby/dispatch.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import type { OutgoingEvent } from "../../core/ports/control.ts";
@@ -122,5 +123,6 @@ export function createDispatchHarness(
     subscriptions: memory.subscriptions,
     backlogReader: memory.backlogReader,
   };
-  return { ports, sentRequests, events, counters, audit, cloud, clock, config, key };
+  const batchPorts = { ...ports, copies: new CopyCollector(ports, config, 0) };
+  return { ports, batchPorts, sentRequests, events, counters, audit, cloud, clock, config, key };
 }

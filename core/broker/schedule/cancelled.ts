@@ -23,7 +23,7 @@ export interface CancellationPorts {
   readonly cancellations: CancellationStore;
 }
 
-type Ports = CancellationPorts & { readonly copies?: CopyCollector | undefined };
+type Ports = CancellationPorts & { readonly copies: CopyCollector };
 
 /**
  * Drops the cancelled messages of a wave, and passes all other records to `route`. Returns the
@@ -91,7 +91,7 @@ async function dropIfCancelled(
   const row =
     message.deliveryTime > now && (await readScheduled(stateStore, message, identity.hash));
   if (row && !row.value.endedAs) await endScheduled(stateStore, row, "cancelled");
-  copies?.close(message);
+  copies.close(message);
   return true;
 }
 

@@ -30,7 +30,7 @@ interface SchedulingPorts extends ResendPorts {
   readonly counters: Counters;
   readonly events: EventSender;
   readonly fetchedBodies?: FetchedBodies | undefined;
-  readonly copies?: CopyCollector | undefined;
+  readonly copies: CopyCollector;
 }
 
 /** A message for one destination that is not due yet. */
@@ -180,12 +180,12 @@ async function keep(
 ): Promise<Step | undefined> {
   const { identity, copies } = ports;
   if (row?.value.endedAs) {
-    copies?.close(message);
+    copies.close(message);
     return { verdict: "dropped", reason: "duplicate" };
   }
   const link = await passOnIfDemoted(ports, broker, message, row);
   if (link !== undefined) return { verdict: "handed-over", reason: "demoted", target: link };
-  if (copies?.copy(identity.self, message)) copies.refs.add(ref);
+  if (copies.copy(identity.self, message)) copies.refs.add(ref);
   return row && { verdict: "scheduled", reason: "stored" };
 }
 
@@ -208,7 +208,7 @@ async function passOnIfDemoted(
   const link =
     demotion &&
     broker.config.connectors.find((each) => canCarryPromotion(each, demotion, destination))?.link;
-  if (link === undefined || !copies) return undefined;
+  if (link === undefined || !copies.isEnabled) return undefined;
   const wire = encodeBatch([message], identity).get(message) as WireMessage;
   const group = toDestinationKey(destination);
   const [result] = await targets.sendBatch([{ target: { to: "link", link }, wire, group }]);

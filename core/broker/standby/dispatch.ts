@@ -9,13 +9,12 @@ import type { MessageDelivery, PlannedMessage, RoutableMessage } from "../dispat
 import type { BrokerIdentity } from "../identity.ts";
 import type { CopyCollector } from "./copies/collector.ts";
 
-export { type CopyCollector, createCollector } from "./copies/collector.ts";
+export { CopyCollector } from "./copies/collector.ts";
 export type { JournalWritePorts } from "./copies/ports.ts";
 
 export interface CollectorPorts {
   readonly identity: BrokerIdentity;
-  /** Set while a batch is processed in a network that has a standby. Otherwise nothing is noted. */
-  readonly copies?: CopyCollector | undefined;
+  readonly copies: CopyCollector;
 }
 
 /*
@@ -34,15 +33,15 @@ export interface CollectorPorts {
  * them. Ends the stays that routing ends.
  */
 export function notePlans(
-  copies: CopyCollector | undefined,
+  copies: CopyCollector,
   messages: readonly RoutableMessage[],
   planned: readonly PlannedMessage[],
 ): void {
-  if (!copies) return;
+  if (!copies.isEnabled) return;
   for (const { ref, message, isDerived, plan, onwardLinks = [] } of planned) {
     for (const link of onwardLinks)
       if (copyForReceiver(copies, link, message)) copies.refs.add(ref);
-    if (isDerived && needsCopy(message, plan) && copies.copy(copies.config.broker, message))
+    if (isDerived && needsCopy(message, plan) && copies.copy(copies.self, message))
       copies.refs.add(ref);
   }
   for (const { message, plan } of planned) if (plan.action === "drop") copies.close(message);
@@ -69,7 +68,7 @@ export async function noteAccepted(
   { copies, identity }: CollectorPorts,
   accepted: readonly MessageDelivery[],
 ): Promise<{ readonly deliveries: readonly MessageDelivery[]; readonly why: string } | undefined> {
-  if (!copies) return undefined;
+  if (!copies.isEnabled) return undefined;
   const primaries = new Map<MessageDelivery, BrokerId>();
   for (const delivery of accepted) {
     const { plan, message } = delivery;
@@ -106,12 +105,11 @@ function copyDeadLetter(
   message: Message,
   deadLetter: Message,
 ): Message | undefined {
-  const { broker: self } = copies.config;
-  if (copies.copy(self, deadLetter)) return deadLetter;
+  if (copies.copy(copies.self, deadLetter)) return deadLetter;
   const { burial } = deadLetter;
   if (message.destination.kind !== "queue" || !message.burial || !burial) return undefined;
   const renamed = { ...message, burial };
-  return copies.copy(self, renamed) ? renamed : undefined;
+  return copies.copy(copies.self, renamed) ? renamed : undefined;
 }
 
 /** Notes parked records that their link has accepted. */
@@ -121,7 +119,7 @@ export function noteUnparked(
   queue: Extract<DrainableQueue, { to: "undelivered" }>,
   records: readonly TransportRecord[],
 ): void {
-  if (!copies) return;
+  if (!copies.isEnabled) return;
   noteForwarded(copies, queue.link, decodeQueueMessages(identity, broker, queue, records));
 }
 
@@ -148,9 +146,9 @@ export async function finishDrainedCopies(
   queue: DrainableQueue,
   records: readonly TransportRecord[],
 ): Promise<string | undefined> {
-  if (!copies) return undefined;
+  if (!copies.isEnabled) return undefined;
   for (const message of decodeQueueMessages(identity, broker, queue, records)) {
-    copies.copy(copies.config.broker, message);
+    copies.copy(copies.self, message);
     if (queue.to === "undelivered") copyForReceiver(copies, queue.link, message);
   }
   return copies.flush();
@@ -180,10 +178,10 @@ function copyForReceiver(
   message: Message,
   { isParked = false } = {},
 ): BrokerId | undefined {
-  const { broker, connectors } = copies.config;
-  const receiver = connectors.find((connector) => connector.link === link)?.to;
+  const { self, config } = copies;
+  const receiver = config?.connectors.find((connector) => connector.link === link)?.to;
   if (receiver === undefined) return undefined;
-  return copies.copy(receiver, toForwarded(message, broker), { isParked }) ? receiver : undefined;
+  return copies.copy(receiver, toForwarded(message, self), { isParked }) ? receiver : undefined;
 }
 
 /** Returns a message as the next broker holds it. */

@@ -70,7 +70,7 @@ export async function recoverParked(
   for (const { record, message } of [...toRelease, ...toForward]) {
     const hasLeft = results.some((result) => result.record === record && result.status === "moved");
     if (hasLeft && findDemotion(broker, self, message.destination)?.to !== peer)
-      ports.copies?.closeAt(peer, toForwarded(message, self));
+      ports.copies.closeAt(peer, toForwarded(message, self));
   }
   return results;
 }
@@ -99,7 +99,7 @@ async function releaseUnconsumed(
   const hasReceipt = await checkParkedReceipts(ports.stateStore, primary, stays, hash);
   const finished = parked.filter((_, index) => hasReceipt[index]);
   const unfinished = parked.filter((_, index) => !hasReceipt[index]);
-  for (const { message } of finished) ports.copies?.close(message);
+  for (const { message } of finished) ports.copies.close(message);
   return [
     ...finished.map(({ record }) => ({ record, status: "moved" }) as const),
     ...(await release(ports, broker, primary, unfinished, now)),
@@ -146,8 +146,8 @@ async function release(
     const rerouted = toRerouteResult(record, entry, result, now);
     if (rerouted.status !== "moved") return rerouted;
     // A message that stays parked may yet go to the primary, and nothing would end this new stay.
-    if (entry.plan.action !== "drop") copies?.copy(identity.self, entry.message);
-    copies?.close(message, [entry.message]);
+    if (entry.plan.action !== "drop") copies.copy(identity.self, entry.message);
+    copies.close(message, [entry.message]);
     return rerouted;
   });
 }

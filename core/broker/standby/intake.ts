@@ -22,7 +22,7 @@ export { mergeRepeatedSends } from "./copies/repeats.ts";
  * then wait with the pending copies. Returns the outcomes of their records, and the other records.
  */
 export function relayReceipts(
-  copies: CopyCollector | undefined,
+  copies: CopyCollector,
   source: IntakeSource,
   records: readonly TransportRecord[],
 ): { readonly routable: readonly TransportRecord[]; readonly relayed: readonly RecordOutcome[] } {
@@ -30,14 +30,14 @@ export function relayReceipts(
   const relayed: RecordOutcome[] = [];
   for (const record of records) {
     const receipts = source.kind === "ingress" && decodeRelayed(record);
-    if (!receipts || (copies && isForeignBridge(copies.config.broker, record.senderId))) {
+    if (!receipts || (copies.isEnabled && isForeignBridge(copies.self, record.senderId))) {
       routable.push(record);
       continue;
     }
     // The standby trusts a broker's entries, so dispatch sets the time and all other fields itself.
     for (const { kind, destination, by, stays } of receipts)
-      copies?.relay({ kind, destination, by, stays, at: record.sentAt });
-    copies?.refs.add(record.ref);
+      copies.relay({ kind, destination, by, stays, at: record.sentAt });
+    copies.refs.add(record.ref);
     relayed.push({ ref: record.ref, action: "delete", steps: [] });
   }
   return { routable, relayed };
@@ -50,7 +50,7 @@ export function noteArrivals(
   messages: readonly RoutableMessage[],
   planned: readonly PlannedMessage[],
 ): void {
-  if (!copies) return;
+  if (!copies.isEnabled) return;
   for (const { ref, message, inboundLink } of messages) {
     // Routing refuses such a message, but a promotion would deliver its copy.
     if (findExcludingLink(broker.config, inboundLink, message.destination)) continue;
@@ -74,13 +74,13 @@ export function noteArrivals(
  * saves billed time without a second call.
  */
 export function startUnlessEntriesFollow(
-  copies: CopyCollector | undefined,
+  copies: CopyCollector,
   planned: readonly PlannedMessage[],
 ): void {
   const mayAddEntries = ({ message, plan }: PlannedMessage): boolean =>
     message.destination.kind === "queue" &&
     (getPlanLink(plan) !== undefined || plan.action === "dead-letter");
-  if (copies && !planned.some(mayAddEntries)) copies.start();
+  if (!planned.some(mayAddEntries)) copies.start();
 }
 
 /**
@@ -88,11 +88,10 @@ export function startUnlessEntriesFollow(
  * copied are retried. The entries are written even after an error, as no retry repeats a receipt.
  */
 export async function finishCopies(
-  copies: CopyCollector | undefined,
+  copies: CopyCollector,
   records: readonly TransportRecord[],
   routing: Promise<readonly RecordOutcome[]>,
 ): Promise<readonly RecordOutcome[]> {
-  if (!copies) return routing;
   await Promise.allSettled([routing]);
   const why = await copies.flush();
   const outcomes = await routing;

@@ -9,7 +9,7 @@ import type { BodyStore } from "../../../ports/bodies.ts";
 import type { BacklogReader, BacklogRecord } from "../../../ports/queues.ts";
 import type { Plan, Reason } from "../../../routing/plan.ts";
 import { isFifoBacklog } from "../../backlog/queues.ts";
-import { createCollector, finishDrainedCopies } from "../../standby/dispatch.ts";
+import { CopyCollector, finishDrainedCopies } from "../../standby/dispatch.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import {
   type BatchSummary,
@@ -26,7 +26,7 @@ import { UnmatchedMessages } from "./unmatched.ts";
 /**
  * `views` must not be cached: a drain has to see at least the view that control requested it for.
  */
-export interface DrainPorts extends IntakePorts {
+export interface DrainPorts extends Omit<IntakePorts, "copies"> {
   readonly backlogReader: BacklogReader;
 }
 
@@ -124,7 +124,7 @@ async function drainBatch(ports: DrainPorts, drain: Drain): Promise<boolean> {
   if (progress.complete) return false;
 
   const broker = await ports.views.broker();
-  const copies = createCollector(ports, broker.config, drain.clock());
+  const copies = new CopyCollector(ports, broker.config, drain.clock());
   const batchPorts = { ...ports, copies };
   const results = await rerouteIfAllowed(batchPorts, drain, broker, records);
   const moved = results.filter(({ status }) => status === "moved").map(({ record }) => record);
@@ -194,7 +194,7 @@ async function receiveBatch(
  * during a renewal, because their target may still be down.
  */
 async function rerouteIfAllowed(
-  ports: DrainPorts,
+  ports: IntakePorts,
   { request, clock, hasTimeLeft }: Drain,
   broker: BrokerRecord,
   records: readonly BacklogRecord[],

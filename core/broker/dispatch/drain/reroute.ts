@@ -20,12 +20,19 @@ import { getPlanTarget, requiresSend } from "../send/requests.ts";
 import { deliverRun, planRun } from "../send/run.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
 import { createDecoder } from "../shared/source.ts";
-import type { DeliveryOptions, PlannedMessage, RoutableMessage } from "../shared/types.ts";
+import type { MessageDeliveryResult, PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { resendPack, resendToLink, type UndeliveredQueue } from "./resend.ts";
 import { type RerouteResult, toRerouteResult } from "./result.ts";
 
 /** A queue whose messages can be routed again. */
 type RoutedQueue = BacklogQueue | SetAsideQueue;
+
+/** What the waves and runs of one batch share. */
+interface Batch {
+  readonly ports: IntakePorts;
+  readonly broker: BrokerRecord;
+  readonly now: number;
+}
 
 /**
  * Tries to move waiting records on. Records in a consumer queue are routed again. Records parked in
@@ -44,19 +51,17 @@ export async function rerouteRecords(
   { isRecovery = false } = {},
 ): Promise<readonly RerouteResult[]> {
   const { events, flush } = createEventBuffer(ports.events);
-  const bufferedPorts = { ...ports, events };
+  const batch = { ports: { ...ports, events }, broker, now };
   const rerouteWave = (wave: readonly BacklogRecord[]) => {
-    if (queue.to === "undelivered")
-      return moveParked(bufferedPorts, broker, queue, wave, now, isRecovery);
-    if (queue.to === "set-aside") return retrySetAside(bufferedPorts, broker, queue, wave, now);
-    return rerouteBacklog(bufferedPorts, broker, queue, wave, now);
+    if (queue.to === "undelivered") return moveParked(batch, queue, wave, isRecovery);
+    if (queue.to === "set-aside") return retrySetAside(batch, queue, wave);
+    return rerouteBacklog(batch, queue, wave);
   };
   const results = await processInWaves<BacklogRecord, RerouteResult>(records, rerouteWave, {
     processRun: async (run) => {
       if (queue.to === "undelivered")
-        return isRecovery ? [] : resendPack(bufferedPorts, broker, queue, run, now);
-      if (queue.to === "set-aside") return [];
-      return rerouteRun(bufferedPorts, broker, queue, run, now, hasTimeLeft);
+        return isRecovery ? [] : resendPack(batch.ports, broker, queue, run, now);
+      return queue.to === "set-aside" ? [] : rerouteRun(batch, queue, run, hasTimeLeft);
     },
     blocksGroup: ({ status }) => status !== "moved",
     onBlocked: (record, blocker) => ({ ...blocker, record }),
@@ -69,11 +74,9 @@ export async function rerouteRecords(
 
 /** With `isRecovery`, the link may be stopped or down, so nothing is resent to it. */
 async function moveParked(
-  ports: IntakePorts,
-  broker: BrokerRecord,
+  { ports, broker, now }: Batch,
   queue: UndeliveredQueue,
   records: readonly BacklogRecord[],
-  now: number,
   isRecovery: boolean,
 ): Promise<readonly RerouteResult[]> {
   const recovered = await recoverParked(ports, broker, queue, records, now);
@@ -88,16 +91,14 @@ const setAsideRetryMs = 60_000;
 
 /** Routes set-aside queue messages again, and resends the other records unchanged. */
 async function retrySetAside(
-  ports: IntakePorts,
-  broker: BrokerRecord,
+  { ports, broker, now }: Batch,
   queue: SetAsideQueue,
   records: readonly BacklogRecord[],
-  now: number,
 ): Promise<readonly RerouteResult[]> {
   const toRoute = records.filter((record) => needsRouting(queue, record, now));
   const toResend = records.filter((record) => !toRoute.includes(record));
   const results = [
-    ...(toRoute.length > 0 ? await rerouteBacklog(ports, broker, queue, toRoute, now) : []),
+    ...(toRoute.length > 0 ? await rerouteBacklog({ ports, broker, now }, queue, toRoute) : []),
     ...(await resendSetAside(ports, broker, queue, toResend, now)),
   ];
   return records.map((record) => {
@@ -107,11 +108,9 @@ async function retrySetAside(
 }
 
 async function rerouteBacklog(
-  ports: IntakePorts,
-  broker: BrokerRecord,
+  { ports, broker, now }: Batch,
   queue: RoutedQueue,
   records: readonly BacklogRecord[],
-  now: number,
 ): Promise<readonly RerouteResult[]> {
   const messages = decodeRecords(ports, broker, queue, records);
   const forwarded = await Promise.all(
@@ -120,13 +119,10 @@ async function rerouteBacklog(
   const planned = await planRoutes(ports, forwarded.flat(), broker, now);
   notePlans(ports.copies, messages, planned);
   const getClaimKey = createClaimKeyResolver(queue);
-  const leaving = planned
-    .filter((entry) => requiresSend(entry) && !staysInQueue(queue, entry))
-    .map(resetRenewalCount);
-  const options = createDeliveryOptions(broker, queue);
-  const delivered = await deliverMessages(ports, options, leaving, now);
-  const results = new Map(leaving.map((entry, index) => [getClaimKey(entry), delivered[index]]));
-  await adviseOfMessages(ports, broker, planned, delivered, now);
+  const leaving = planned.filter((entry) => !staysInQueue(queue, entry));
+  const delivered = await moveMessages({ ports, broker, now }, queue, leaving);
+  const keys = leaving.filter(requiresSend).map(getClaimKey);
+  const results = new Map(keys.map((key, index) => [key, delivered[index]]));
   await requestMissingTargets(ports, planned);
   return records.map((record) => {
     const parts = planned
@@ -141,20 +137,16 @@ async function rerouteBacklog(
 
 /** Returns the results of the leading records that form a run. The others are not started. */
 async function rerouteRun(
-  ports: IntakePorts,
-  broker: BrokerRecord,
+  { ports, broker, now }: Batch,
   queue: BacklogQueue,
   records: readonly BacklogRecord[],
-  now: number,
   hasTimeLeft: () => boolean,
 ): Promise<readonly RerouteResult[]> {
   const messages = decodeRecords(ports, broker, queue, records);
   const planned = await planRun(ports, records, messages, broker, now);
   if (planned.some((entry) => staysInQueue(queue, entry))) return [];
-  const options = createDeliveryOptions(broker, queue);
-  const run = planned.map(resetRenewalCount);
-  const delivered = await deliverRun(ports, options, run, now, hasTimeLeft);
-  await adviseOfMessages(ports, broker, [], delivered, now);
+  const deliver: typeof deliverMessages = (...input) => deliverRun(...input, hasTimeLeft);
+  const delivered = await moveMessages({ ports, broker, now }, queue, planned, deliver);
   return delivered.map((result, index) =>
     toRerouteResult(records[index] as BacklogRecord, planned[index] as PlannedMessage, result, now),
   );
@@ -176,8 +168,21 @@ function decodeRecords(
   });
 }
 
-function createDeliveryOptions(broker: BrokerRecord, queue: RoutedQueue): DeliveryOptions {
-  return { getClaimKey: createClaimKeyResolver(queue), onRejection: "leave", broker };
+/** Carries out the plans of a wave or a run, and returns the results of its sends. */
+async function moveMessages(
+  { ports, broker, now }: Batch,
+  queue: RoutedQueue,
+  planned: readonly PlannedMessage[],
+  deliver = deliverMessages,
+): Promise<readonly MessageDeliveryResult[]> {
+  const getClaimKey = createClaimKeyResolver(queue);
+  // `copies` counts renewals within one queue, so it restarts when the message leaves.
+  const leaving = planned
+    .filter(requiresSend)
+    .map((entry) => ({ ...entry, message: { ...entry.message, copies: 0 } }));
+  const results = await deliver(ports, { getClaimKey, onRejection: "leave", broker }, leaving, now);
+  await adviseOfMessages(ports, broker, planned, results, now);
+  return results;
 }
 
 /**
@@ -215,11 +220,6 @@ export function createClaimKeyResolver(queue: RoutedQueue) {
     const key = getBacklogClaimKey(getBacklogKey(queue), ref);
     return isDerived ? `${key}|${toDestinationKey(message.destination)}` : key;
   };
-}
-
-/** `copies` counts renewals within one queue, so it restarts when the message leaves. */
-function resetRenewalCount(planned: PlannedMessage): PlannedMessage {
-  return { ...planned, message: { ...planned.message, copies: 0 } };
 }
 
 /** True if the plan's target is the queue that the message is already in. */

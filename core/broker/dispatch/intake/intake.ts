@@ -18,7 +18,7 @@ import {
 import { requireOpenSetAside } from "../../set-aside/dispatch.ts";
 import { keepBehindSetAside } from "../../set-aside/routing.ts";
 import { findSetAsideEntry } from "../../set-aside/targets.ts";
-import { createCollector, type JournalWritePorts } from "../../standby/dispatch.ts";
+import { CopyCollector, type JournalWritePorts } from "../../standby/dispatch.ts";
 import {
   finishCopies,
   mergeRepeatedSends,
@@ -90,7 +90,7 @@ export interface IntakePorts extends PlanPorts, DeliveryPorts, CancellationPorts
  * not wait for one to expire.
  */
 export async function dispatchBatch(
-  ports: IntakePorts,
+  ports: Omit<IntakePorts, "copies">,
   source: IntakeSource,
   records: readonly TransportRecord[],
   now: number,
@@ -105,7 +105,11 @@ export async function dispatchBatch(
   const unpacked = source.kind === "inbound" ? distinct.flatMap(unpackRecord) : distinct;
   const sender = requireOpenSetAside(ports.targets, ports.views, now);
   const { targets, mayContinue } = requireProgress(sender, unpacked, hasTimeLeft);
-  const copies = ports.standby && createCollector(ports, (await ports.views.broker()).config, now);
+  const copies = new CopyCollector(
+    ports,
+    ports.standby && (await ports.views.broker()).config,
+    now,
+  );
   const { routable, relayed } = relayReceipts(copies, source, unpacked);
   const fetchedBodies = await fetchBodies(ports, source, routable, now);
   const bufferedPorts = { ...ports, events, targets, fetchedBodies, copies };
@@ -159,15 +163,36 @@ async function routeWave(
   const planned = await reportOrderRisks(ports, ordered, now);
   noteArrivals(ports, wave, messages, planned);
   if (isWholeBatch) startUnlessEntriesFollow(ports.copies, planned);
-  const unsent = planned.filter((entry) => !requiresSend(entry));
   const needsNoSettle = createSettleExemption(wave, planned);
   const options = { ...createDeliveryOptions(ports, wave), needsNoSettle };
   const results = await deliverMessages(ports, options, planned.filter(requiresSend), now);
+  return finishWave(ports, wave, planned, results, now);
+}
+
+/** The steps that follow the sends, for a wave and for a run. */
+async function finishWave(
+  ports: IntakePorts,
+  wave: Wave,
+  planned: readonly PlannedMessage[],
+  results: readonly MessageDeliveryResult[],
+  now: number,
+): Promise<readonly RecordOutcome[]> {
+  const unsent = planned.filter((entry) => !requiresSend(entry));
   const nonMessageResults = await handleNonMessages(ports, wave);
   await adviseOfMessages(ports, wave.broker, planned, results, now);
   await notifyControl(ports, wave.arrivals, unsent, results);
   await reportFailingTargets(ports, wave.records, results, now);
-  return toRecordOutcomes(wave, [...results, ...unsent], nonMessageResults);
+  const resultsByRef = groupBy([...results, ...unsent], (result) =>
+    "outcome" in result ? result.delivery.ref : result.ref,
+  );
+  return wave.arrivals.map((arrival, index) =>
+    toRecordOutcome(
+      arrival,
+      resultsByRef.get(arrival.ref) ?? [],
+      nonMessageResults.get(arrival.ref),
+      wave.records[index]?.receiveCount ?? 1,
+    ),
+  );
 }
 
 /**
@@ -204,12 +229,10 @@ async function dispatchRun(
   // After an error, no other run may go on sending once the invocation has ended.
   await Promise.allSettled(deliveries);
   const resultsByRun = await Promise.all(deliveries);
-  const results = resultsByRun.flat();
-  await adviseOfMessages(ports, wave.broker, [], results, now);
-  await notifyControl(ports, [], [], results);
-  await reportFailingTargets(ports, records, results, now);
   const startedCounts = resultsByRun.map(({ length }) => length);
-  return toRunOutcomes(toRecordOutcomes(wave, results, new Map()), startedCounts);
+  const started = { ...wave, arrivals: wave.arrivals.slice(0, Math.max(...startedCounts)) };
+  const outcomes = await finishWave(ports, started, planned, resultsByRun.flat(), now);
+  return toRunOutcomes(outcomes, startedCounts);
 }
 
 async function decodeWave(
@@ -355,22 +378,4 @@ async function notifyControl(
 function isDestinationDeleted(result: MessageDeliveryResult): boolean {
   if (result.delivery.plan.reason === "temporary-destination") return false;
   return wasRejectedAs("missing", result) && result.delivery.plan.action !== "dead-letter";
-}
-
-function toRecordOutcomes(
-  { records, arrivals }: Wave,
-  messageResults: readonly (PlannedMessage | MessageDeliveryResult)[],
-  nonMessageResults: ReadonlyMap<string, SendResult>,
-): readonly RecordOutcome[] {
-  const resultsByRef = groupBy(messageResults, (result) =>
-    "outcome" in result ? result.delivery.ref : result.ref,
-  );
-  return arrivals.map((arrival, index) =>
-    toRecordOutcome(
-      arrival,
-      resultsByRef.get(arrival.ref) ?? [],
-      nonMessageResults.get(arrival.ref),
-      records[index]?.receiveCount ?? 1,
-    ),
-  );
 }

@@ -121,7 +121,7 @@ function createStrategy(
     beforeSettle: async (accepted) => {
       await reportLateSends(ports, accepted);
       const uncounted = await countBacklogs(ports, options, accepted);
-      const uncopied = ports.copies && (await noteAccepted(ports, accepted));
+      const uncopied = await noteAccepted(ports, accepted);
       if (!uncounted || !uncopied) return uncounted ?? uncopied;
       return { deliveries: [...uncounted.deliveries, ...uncopied.deliveries], why: uncopied.why };
     },

@@ -51,7 +51,7 @@ export async function deliverPack(
   const sendTogether = async (claimed: readonly MessageDelivery[]): Promise<SendResult> => {
     const request = toPackRequest(first, claimed, wires.slice(0, claimed.length), identity.hash);
     const [result = missingResult] = await targets.sendBatch([request]);
-    if (!ports.copies || result.status !== "accepted") return result;
+    if (result.status !== "accepted") return result;
     const uncopied = await noteAccepted(ports, deliveries.slice(0, claimed.length));
     return uncopied ? { status: "unknown", why: uncopied.why } : result;
   };

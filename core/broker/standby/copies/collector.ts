@@ -26,34 +26,31 @@ interface ClosedStay
   readonly subscriptionStay?: StayName;
 }
 
-/** Returns `undefined` in a network without a standby. */
-export function createCollector(
-  { identity, stateStore, standby }: Omit<CopyPorts, "standby"> & Partial<CopyPorts>,
-  config: BrokerConfig,
-  now: number,
-): CopyCollector | undefined {
-  if (!standby || !config.primaries) return undefined;
-  return new CopyCollector({ identity, stateStore, standby }, config, now);
-}
+type Ports = Omit<CopyPorts, "standby"> & Partial<CopyPorts>;
 
 /**
  * Collects the copies and receipts of one batch of records, so that each journal gets them in one
- * call. It ignores unprotected destinations. Its callers decide which entries to add.
+ * call. It ignores unprotected destinations, so it does nothing in a network without a standby.
  */
 export class CopyCollector {
-  readonly config: BrokerConfig;
+  readonly self: BrokerId;
+  readonly config: BrokerConfig | undefined;
+  /** False without a standby. Callers may then skip the work of preparing entries. */
+  readonly isEnabled: boolean;
   /** The records that must not be deleted if `flush` fails. */
   readonly refs = new Set<string>();
-  readonly #ports: CopyPorts;
+  readonly #ports: Ports;
   readonly #now: number;
   readonly #batches = new Map<string, JournalBatch>();
   /** The stays that need no further copy from this batch. */
   readonly #known = new Set<string>();
   readonly #writes: Promise<string | undefined>[] = [];
 
-  constructor(ports: CopyPorts, config: BrokerConfig, now: number) {
+  constructor(ports: Ports, config: BrokerConfig | undefined, now: number) {
     this.#ports = ports;
+    this.self = ports.identity.self;
     this.config = config;
+    this.isEnabled = Boolean(ports.standby && config?.primaries);
     this.#now = now;
   }
 
@@ -68,7 +65,7 @@ export class CopyCollector {
     const key = `${primary} ${getStayName(message, this.#ports.identity.hash)}`;
     if (this.#known.has(key)) return true;
     this.#known.add(key);
-    const isParkedAtStandby = isParked && batch.journal.standby === this.#ports.identity.self;
+    const isParkedAtStandby = isParked && batch.journal.standby === this.self;
     batch.entries.push({
       kind: "copy",
       message,
@@ -86,7 +83,7 @@ export class CopyCollector {
    * @param successors The messages that take its place on this broker. Copy them first.
    */
   close(stay: ClosedStay, successors: readonly Message[] = []): void {
-    this.closeAt(this.#ports.identity.self, stay, successors);
+    this.closeAt(this.self, stay, successors);
   }
 
   /** Ends a stay at any broker. It ignores a topic message that was only delivered. */
@@ -122,7 +119,7 @@ export class CopyCollector {
   /** Adds a client's receipt for stays at this broker. */
   relay(receipt: Receipt): void {
     const destination = toDestination(receipt.destination);
-    this.#findBatch(this.#ports.identity.self, { destination })?.entries.push(receipt);
+    this.#findBatch(this.self, { destination })?.entries.push(receipt);
   }
 
   /** Starts to send the entries of some primaries, or of all. */
@@ -130,7 +127,7 @@ export class CopyCollector {
     for (const [key, batch] of this.#batches) {
       if (primaries && !primaries.has(batch.journal.primary)) continue;
       this.#batches.delete(key);
-      this.#writes.push(writeBatch(this.#ports, batch).catch(String));
+      this.#writes.push(writeBatch(this.#ports as CopyPorts, batch).catch(String));
     }
   }
 
@@ -144,6 +141,7 @@ export class CopyCollector {
     primary: BrokerId,
     { destination }: Pick<StayFields, "destination">,
   ): JournalBatch | undefined {
+    if (!this.isEnabled || !this.config) return undefined;
     if (destination.kind !== "queue" && destination.kind !== "topic") return undefined;
     const standby = findStandby(this.config, primary, destination)?.broker;
     if (standby === undefined) return undefined;

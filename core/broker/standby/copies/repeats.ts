@@ -28,7 +28,7 @@ export async function mergeRepeatedSends(
 ): Promise<Wave> {
   const { copies } = ports;
   const { source, records, arrivals } = wave;
-  if (!copies || source.kind !== "ingress") return wave;
+  if (!copies.isEnabled || source.kind !== "ingress") return wave;
   const sends = arrivals.flatMap((each) => (each.arrival === "message" ? each.message : []));
   const merged = arrivals.map(async (arrival, index): Promise<Arrival> => {
     if (arrival.arrival !== "message" || arrival.redriven) return arrival;
@@ -89,7 +89,7 @@ function replaceStay(
     const successor = { ...first, destination };
     // The feed copies a topic's message once it is published.
     if (destination.kind !== "queue") copies.close({ ...repeat, destination, isRepeat: true });
-    else if (copies.copy(copies.config.broker, successor, { isRepeat })) {
+    else if (copies.copy(copies.self, successor, { isRepeat })) {
       copies.close({ ...repeat, destination }, [successor]);
       isCopied = true;
     }

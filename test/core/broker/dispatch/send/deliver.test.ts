@@ -38,7 +38,7 @@ async function deliver(
   destination = orders,
 ): Promise<MessageDeliveryResult | undefined> {
   const sendResults = [first];
-  const { ports } = createDispatchHarness([], () => sendResults.shift() ?? accepted);
+  const { batchPorts: ports } = createDispatchHarness([], () => sendResults.shift() ?? accepted);
   const [result] = await deliverMessages(
     ports,
     deliveryOptions(onRejection),
@@ -141,7 +141,7 @@ describe("delivery fallback", () => {
 
   test("applies to each message separately and preserves result order", async () => {
     const sendResults = [accepted, rejected("other"), inDoubt, rejected("too-large")];
-    const { ports, sentRequests: sent } = createDispatchHarness(
+    const { batchPorts: ports, sentRequests: sent } = createDispatchHarness(
       [],
       () => sendResults.shift() ?? accepted,
     );
@@ -165,7 +165,7 @@ test("a failing batch of audited and unaudited messages causes no unhandled reje
   const unhandled: unknown[] = [];
   const note = (reason: unknown) => unhandled.push(reason);
   process.on("unhandledRejection", note);
-  const { ports } = createDispatchHarness([], () => {
+  const { batchPorts: ports } = createDispatchHarness([], () => {
     throw new Error("no network");
   });
   const policies = [{ destination: "topic://prices", enableAudit: false }];

@@ -49,7 +49,7 @@ function setUp(answers: Answers) {
       config: { ...world.config, connectors },
     };
     const results = await deliverMessages(
-      world.ports,
+      world.batchPorts,
       { ...options, broker, getClaimKey: ({ message: { id } }) => id },
       planned,
       clock.now,
