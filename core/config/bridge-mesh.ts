@@ -74,14 +74,6 @@ export function markCoveredTopics(addresses: readonly string[], hash: Hash): str
   return addresses.map((address) => toTrailMark(address, hash));
 }
 
-export function describeUnresolvedMesh({ bridges, why }: UnresolvedMesh): string {
-  return (
-    `jmsBridges ${bridges.join(", ")}: a destination can get each message more than once, ` +
-    `over different routes. SpanMQ cannot drop the second copy, because ${why}. ` +
-    "Link the brokers directly and in both directions, or exclude the destination from the links"
-  );
-}
-
 function findLoops(bridges: readonly MeshBridge[]): MeshBridge[][] {
   const routes = new Map(bridges.map((bridge) => [bridge, findFirstHops(bridge.target, bridges)]));
   function leadsTo(from: MeshBridge, to: MeshBridge): boolean {
