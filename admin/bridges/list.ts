@@ -3,8 +3,9 @@ import { getAmqpAddress } from "../../core/config/amqp/url.ts";
 import type { BridgeEnd, JmsBridgeConfig } from "../../core/config/jms-bridge.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { getBridgeRoleName } from "../../core/destination/physical-name.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText, readBrokers, withTimeout } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers, withTimeout } from "../shared/network.ts";
 import type { BridgeEndInfo, BridgeInfo } from "../types/status.ts";
 import { type BridgeControl, createBridgeControl } from "./control.ts";
 import { readBridgeStatus } from "./status.ts";
@@ -23,7 +24,7 @@ export function readBridges(
         status: await withTimeout(readBridgeStatus(broker, bridge), timeoutMs, `bridge ${name}`),
       };
     } catch (error) {
-      return { ...info, error: getErrorText(error) };
+      return { ...info, error: describeFailure(error) };
     }
   });
   return Promise.all(bridges);

@@ -8,9 +8,9 @@ import {
   isPolled,
   type JmsBridgeConfig,
 } from "../../core/config/jms-bridge.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { type BridgeStatus, readStatus } from "../../core/jms-bridge/management/commands.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { getErrorText } from "../shared/network.ts";
 
 /**
  * Reads a bridge's status from its table and queues. Asking its function would need permission to
@@ -41,7 +41,7 @@ export async function readBridgeStatus(
     // AMQP cannot count the messages of a queue, and operators do not have a source's role.
     return isPolled(bridge.source) && !bridge.removed ? { ...status, waiting: null } : status;
   } catch (cause) {
-    throw new SpanMqError(`could not read bridge ${bridge.name}: ${getErrorText(cause)}`, {
+    throw new SpanMqError(`could not read bridge ${bridge.name}: ${describeFailure(cause)}`, {
       code: "BRIDGE_COMMAND_FAILED",
       cause,
     });

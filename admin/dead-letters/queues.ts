@@ -1,10 +1,10 @@
 import { parseQueueArn, type QueueEndpoint } from "../../aws/shared/addresses.ts";
 import { SpanMqError } from "../../client/internal.ts";
 import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { isDeadLetterDestination } from "../../core/policy/policy.ts";
 import { type KnownDestination, readDestinations } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { getErrorText } from "../shared/network.ts";
 import { countMessages, getDisplayUrl, getResourceName, readQueue } from "../shared/queues.ts";
 import type { DeadLetterQueue } from "../types/status.ts";
 
@@ -130,7 +130,7 @@ async function measure(
     (messages) => ({ messages }),
     (error: unknown) => {
       if (candidate.kind !== "consumer") throw error;
-      return { messages: 0, error: getErrorText(error) };
+      return { messages: 0, error: describeFailure(error) };
     },
   );
   return {

@@ -2,12 +2,13 @@ import { checkInteger } from "../../client/internal.ts";
 import { destinationRows, viewRows } from "../../core/broker/state/rows.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isExisting } from "../../core/destination/existing.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { groupBy } from "../../core/group-by.ts";
 import { findLinkName } from "../../core/link/name.ts";
 import type { DestinationRecord } from "../../core/model/records.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { createNameMatcher } from "../shared/names.ts";
-import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
 import { getDisplayUrl, getResourceName, readQueue } from "../shared/queues.ts";
 import type {
   ConsumerInfo,
@@ -130,7 +131,7 @@ async function describeDestination(
   const queue = broker.addresses.queueOf({ to: "queue", destination });
   const reading = await readQueue(broker, queue).then(
     ({ exists, depth }) => (exists ? { depth } : { error: "the SQS queue does not exist" }),
-    (error: unknown) => ({ error: getErrorText(error) }),
+    (error: unknown) => ({ error: describeFailure(error) }),
   );
   return { ...info, url: getDisplayUrl(broker, queue), ...reading };
 }

@@ -7,9 +7,10 @@ import type { Network } from "../../core/config/network.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { listPrimariesOf, listStandbysOf } from "../../core/config/standby.ts";
 import { getOwnExisting } from "../../core/destination/existing.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { formatLinkName } from "../../core/link/name.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
 import type { DoctorCheck, DoctorFinding, DoctorOptions, DoctorReport } from "../types/doctor.ts";
 import { checkConcurrency } from "./concurrency.ts";
 import { compareWithFile, compareWithPeers } from "./configuration.ts";
@@ -70,7 +71,7 @@ function checkBroker(
       (error): DoctorFinding => ({
         // A network must not pass while a link is untested.
         result: kind === "link" ? "error" : "unknown",
-        message: `Could not be checked: ${getErrorText(error)}`,
+        message: `Could not be checked: ${describeFailure(error)}`,
       }),
     );
     const connector = config.connectors.find(({ link }) => link === subject);

@@ -1,8 +1,9 @@
 import { invalidArgument, requireOptions } from "../../client/internal.ts";
 import { isDirectQueue } from "../../core/config/direct.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText, readBrokers, withTimeout } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers, withTimeout } from "../shared/network.ts";
 import type {
   BrokerHistory,
   HistoryFinding,
@@ -56,7 +57,7 @@ async function readBroker(
   const evidence = await Promise.all(
     Object.entries(sources).map(([name, reading]) =>
       reading.catch((error: unknown): Evidence => {
-        const message = `Its ${name} could not be read: ${getErrorText(error)}`;
+        const message = `Its ${name} could not be read: ${describeFailure(error)}`;
         return { findings: [], unknown: [{ code: "read-failed", message }] };
       }),
     ),

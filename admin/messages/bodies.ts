@@ -1,5 +1,6 @@
 import { hasLargeMessages } from "../../core/config/large-messages.ts";
 import { keepBody } from "../../core/delivery/keep-body.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { Message, WireMessage } from "../../core/message/message.ts";
 import {
   isSafeKey,
@@ -8,7 +9,6 @@ import {
   withPointer,
 } from "../../core/message/pointer.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { getErrorText } from "../shared/network.ts";
 
 /**
  * Prepares a message that moves straight to another broker's queue, by copying its large body.
@@ -38,7 +38,7 @@ export async function moveBody(
     }
     return withPointer(message, { ...pointer, bucket: copy.bucket.name });
   } catch (error) {
-    return `its body could not be copied (${getErrorText(error)})`;
+    return `its body could not be copied (${describeFailure(error)})`;
   }
 }
 

@@ -1,7 +1,8 @@
 import { invalidArgument, SpanMqError } from "../../client/internal.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { type BodyPointer, getStoredEncoding, isSafeKey } from "../../core/message/pointer.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText, withTimeout } from "../shared/network.ts";
+import { type AdminNetwork, withTimeout } from "../shared/network.ts";
 import type { LargeBody } from "../types/messages.ts";
 
 const startBytes = 1_024;
@@ -23,7 +24,7 @@ export function withBodyStarts<T extends { readonly largeBody?: LargeBody }>(
       const reading = readLargeBody(network, broker, largeBody.address, startBytes);
       const start = await withTimeout(reading, network.timeoutMs, "S3").then(
         describeStart,
-        (error: unknown) => ({ error: getErrorText(error) }),
+        (error: unknown) => ({ error: describeFailure(error) }),
       );
       return { ...item, largeBody: { ...largeBody, ...start } };
     }),
@@ -55,7 +56,7 @@ export async function readLargeBody(
       const problem =
         (cause as Error).name === "AccessDenied"
           ? "does not exist, or you lack s3:GetObject"
-          : `could not be read: ${getErrorText(cause)}`;
+          : `could not be read: ${describeFailure(cause)}`;
       throw new SpanMqError(`${address} ${problem}`, { code: "STORE_UNAVAILABLE", cause });
     });
   if (typeof stored === "string")

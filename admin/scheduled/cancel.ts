@@ -8,11 +8,12 @@ import { cancelScheduledRows } from "../../core/broker/schedule/cancel.ts";
 import { writeMarkers } from "../../core/broker/schedule/markers.ts";
 import { readBacklogEnd } from "../../core/broker/schedule/write-budget.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { ScheduledRecord } from "../../core/model/scheduled.ts";
 import type { Cancellation } from "../../core/ports/cancellations.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { createNameMatcher, parseFilters } from "../shared/names.ts";
-import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
 import { createJournal } from "../standby/receipts.ts";
 import type { CancelScheduledRequest, ScheduledInfo } from "../types/scheduled.ts";
 import type { Listing } from "../types/status.ts";
@@ -58,7 +59,7 @@ export async function cancelScheduled(
 
   await Promise.all(
     opened.items.map((broker) =>
-      cancelAt(broker).catch((error: unknown) => errors.set(broker, getErrorText(error))),
+      cancelAt(broker).catch((error: unknown) => errors.set(broker, describeFailure(error))),
     ),
   );
   await waitUntilAfter(at);

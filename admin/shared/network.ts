@@ -4,6 +4,7 @@ import {
   invalidArgument,
   SpanMqError,
 } from "../../client/internal.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { BrokerFilter, Listing, UnreachableBroker } from "../types/status.ts";
 import { type AdminBroker, openBroker, refreshBroker } from "./broker.ts";
 
@@ -89,7 +90,7 @@ export async function readBrokers<T>(
           `broker ${broker}`,
         );
       } catch (error) {
-        unreachable.push({ broker, region, error: getErrorText(error) });
+        unreachable.push({ broker, region, error: describeFailure(error) });
         return [];
       }
     }),
@@ -116,10 +117,6 @@ export function withTimeout<T>(work: Promise<T>, timeoutMs: number, subject: str
     );
     work.then(resolve, reject).finally(() => clearTimeout(timer));
   });
-}
-
-export function getErrorText(error: unknown): string {
-  return error instanceof Error ? error.message || error.name : String(error);
 }
 
 function findLocation(locations: readonly AdminBrokerOptions[], name: string): AdminBrokerOptions {

@@ -8,6 +8,7 @@ import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts
 import { listStandbysOf } from "../../core/config/standby.ts";
 import { awsDepthLagMs, getCountSettleMs } from "../../core/config/timing.ts";
 import { toDestination } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { brokerId } from "../../core/ids.ts";
 import { findDemotion } from "../../core/link/demotion.ts";
 import { maxHomeMoveMs } from "../../core/link/home.ts";
@@ -20,7 +21,7 @@ import {
 import { readConnections } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import { type AdminBroker, sendOperatorEvent } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText } from "../shared/network.ts";
+import type { AdminNetwork } from "../shared/network.ts";
 import { countMessages, readQueue } from "../shared/queues.ts";
 import { listConsumerQueues } from "../status/backlogs.ts";
 import type {
@@ -120,7 +121,7 @@ export async function endPromotion(
     if (!(await isInEffect(network, request))) throw cause;
     throw new SpanMqError(
       `the promotion has already taken effect, so ${request.to} delivers the messages. Ending it ` +
-        `needs broker ${request.from}, which is unreachable: ${getErrorText(cause)}`,
+        `needs broker ${request.from}, which is unreachable: ${describeFailure(cause)}`,
       { code: "RECOVERY_REFUSED", cause },
     );
   });

@@ -12,11 +12,12 @@ import { durableRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { describeCount } from "../../core/standby/job-counts.ts";
 import { toConsumer, toDefinition } from "../../core/standby/subscriptions.ts";
 import { listSubscribers, readConnections } from "../destinations/consumers.ts";
 import { type AdminBroker, sendOperatorEvent } from "../shared/broker.ts";
-import { type AdminNetwork, getErrorText } from "../shared/network.ts";
+import type { AdminNetwork } from "../shared/network.ts";
 import { countMessages } from "../shared/queues.ts";
 import { moveDurable } from "../subscriptions/move.ts";
 import type { PromoteRequest, RecoveryCount, RecoveryResult } from "../types/standby.ts";
@@ -193,7 +194,7 @@ async function moveOne(
     return { ...zero, ...(await transfer(network, pair, candidate, options)) };
   } catch (error) {
     checkWaitOptions(options);
-    return { ...zero, problem: getErrorText(error) };
+    return { ...zero, problem: describeFailure(error) };
   }
 }
 

@@ -5,6 +5,7 @@ import { toQueue } from "../../core/config/homes.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { isDeadLetterDestination } from "../../core/policy/policy.ts";
 import { buildClientPresence } from "../../core/presence/consumers.ts";
 import type { ConnectionRecord } from "../../core/presence/presence.ts";
@@ -12,7 +13,6 @@ import type { DestinationView } from "../../core/routing/view.ts";
 import { readDurables } from "../destinations/consumers.ts";
 import type { KnownDestination } from "../destinations/list.ts";
 import type { AdminBroker } from "../shared/broker.ts";
-import { getErrorText } from "../shared/network.ts";
 import { type QueueReading, readQueue } from "../shared/queues.ts";
 import type { DurableInfo } from "../types/destinations.ts";
 
@@ -83,6 +83,6 @@ export async function measureQueue(
     const view = (await viewRows(broker.stateStore).read(destination))?.value;
     return { ...entry, ...reading, ...(view && { routing: { config: broker.config, view } }) };
   } catch (error) {
-    return { ...entry, error: getErrorText(error) };
+    return { ...entry, error: describeFailure(error) };
   }
 }

@@ -2,11 +2,12 @@ import { requireOptions, SpanMqError } from "../../client/internal.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
 import { getBrokerConfig, type Network } from "../../core/config/network.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { BrokerFacts } from "../../core/explain/facts.ts";
 import { brokerId } from "../../core/ids.ts";
 import { findLinkName } from "../../core/link/name.ts";
 import type { Message } from "../../core/message/message.ts";
-import { type AdminNetwork, getErrorText, readBrokers } from "../shared/network.ts";
+import { type AdminNetwork, readBrokers } from "../shared/network.ts";
 import type { Listing } from "../types/status.ts";
 import type { FlowCause, FlowExplanation, FlowRoute, WhyRequest } from "../types/why.ts";
 import { deriveFacts, readFacts } from "./facts.ts";
@@ -49,7 +50,7 @@ export async function explainLiveFlows(
     const message = request.peek
       ? await findWaitingMessage(network, question).catch((error: unknown) => {
           if (error instanceof SpanMqError && error.code === "BROWSE_UNSAFE") throw error;
-          unreachable.push({ broker, region, error: getErrorText(error) });
+          unreachable.push({ broker, region, error: describeFailure(error) });
           return undefined;
         })
       : described;

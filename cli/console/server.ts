@@ -8,8 +8,8 @@ import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import * as z from "zod";
 import type { SpanMqAdmin } from "../../admin/api.ts";
-import { getErrorText } from "../../admin/shared/network.ts";
 import { SpanMqError } from "../../client/shared/errors.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { packageFile, runsFromSource } from "../../infra/package-files.ts";
 import { close, listen } from "../../local/services/listen.ts";
 import type { bundleConsole } from "./bundle.ts";
@@ -95,7 +95,7 @@ function createApp(admin: SpanMqAdmin, settings: ConsoleSettings, token: string)
 
 function toErrorResponse(error: Error, context: Context): Response {
   if (error instanceof z.ZodError) return context.json({ error: z.prettifyError(error) }, 400);
-  return context.json({ error: getErrorText(error) }, error instanceof SpanMqError ? 422 : 500);
+  return context.json({ error: describeFailure(error) }, error instanceof SpanMqError ? 422 : 500);
 }
 
 /** The package has the files prebuilt. A checkout builds them on the first request. */

@@ -1,5 +1,6 @@
 import type { AmqpError } from "rhea";
 import { SpanMqError, type SpanMqErrorCode } from "../../client/index.ts";
+import { describeFailure } from "../../core/error-text.ts";
 
 /** An error with an AMQP condition, from which a JMS client chooses the exception's class. */
 export class Refusal extends Error {
@@ -26,14 +27,10 @@ const conditions: Partial<Record<SpanMqErrorCode, string>> = {
 };
 
 export function toAmqpError(error: unknown): AmqpError {
-  const description = describeError(error);
+  const description = describeFailure(error);
   if (error instanceof Refusal) return { condition: error.condition, description };
   const condition = error instanceof SpanMqError ? conditions[error.code] : undefined;
   return { condition: condition ?? "amqp:internal-error", description };
-}
-
-export function describeError(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Whether the gateway or the client library refused a request before it reached AWS. */

@@ -7,6 +7,7 @@ import {
   SpanMqError,
 } from "../../client/internal.ts";
 import type { Destination } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { Budget } from "../budget.ts";
 import type { Service, ServiceOptions } from "../contract.ts";
 import { checkExists, createAddressMap, resolveAddress } from "./addresses.ts";
@@ -16,7 +17,6 @@ import { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { canHaveFeed } from "./consuming/feeds.ts";
 import { Prefetchers } from "./consuming/prefetchers.ts";
 import { createSampleScheduler } from "./consuming/sample-scheduler.ts";
-import { describeError } from "./errors.ts";
 import { BatchGate } from "./sending/batch-gate.ts";
 import { RecentSends } from "./sending/recent-sends.ts";
 import { TopicNames } from "./sending/topic-names.ts";
@@ -92,7 +92,7 @@ function parseKeptTopic({ context, addresses }: Broker, address: string): Destin
     checkExists(context.config, topic);
     return topic;
   } catch (cause) {
-    const text = `${JSON.stringify(address)} in \`topics\` (--topic): ${describeError(cause)}`;
+    const text = `${JSON.stringify(address)} in \`topics\` (--topic): ${describeFailure(cause)}`;
     throw new SpanMqError(text, { code: "INVALID_ARGUMENT", cause });
   }
 }

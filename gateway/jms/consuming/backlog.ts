@@ -8,9 +8,9 @@ import {
   sleep,
   TaskSet,
 } from "../../../client/internal.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type { Message, TransportRecord } from "../../../core/message/message.ts";
 import type { Budget } from "../../budget.ts";
-import { describeError } from "../errors.ts";
 import { Overflow } from "./overflow.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 
@@ -138,7 +138,7 @@ export class Backlog {
     try {
       while (!this.overflow.isEmpty && this.#hasRoom()) this.#deliverFromOverflow();
     } catch (cause) {
-      const text = `a subscriber was closed, because its messages on disk cannot be read: ${describeError(cause)}`;
+      const text = `a subscriber was closed, because its messages on disk cannot be read: ${describeFailure(cause)}`;
       const error = new Error(text, { cause });
       this.discard();
       context.onProblem(error);

@@ -6,11 +6,12 @@ import {
 } from "../../../core/destination/destination.ts";
 import type { DurableKey } from "../../../core/destination/durable-queue.ts";
 import { isTemporary } from "../../../core/destination/temporary.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
 import { toSpanMqSelector } from "../../messages/selector.ts";
 import { toAmqpMessage } from "../../messages/to-amqp.ts";
-import { describeError, Refusal, unsupported } from "../errors.ts";
+import { Refusal, unsupported } from "../errors.ts";
 import type { Link } from "../link.ts";
 import type { DeliveryState, Outcome, Source } from "../performatives.ts";
 import type { ConnectionScope, Ending, LinkHandler } from "../scope.ts";
@@ -219,7 +220,7 @@ class Consumer implements LinkHandler, Reader {
     try {
       return toAmqpMessage(message, deliveryCount, addresses, this.#scope.isQpidJms);
     } catch (cause) {
-      const text = `message ${message.id} has no AMQP form: ${describeError(cause)}`;
+      const text = `message ${message.id} has no AMQP form: ${describeFailure(cause)}`;
       context.onProblem(new Error(text, { cause }));
       return undefined;
     }

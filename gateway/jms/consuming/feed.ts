@@ -12,10 +12,10 @@ import {
 } from "../../../client/internal.ts";
 import { getDeduplicationId } from "../../../core/delivery/claim-keys.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
 import type { Budget } from "../../budget.ts";
-import { describeError } from "../errors.ts";
 import { Backlog, estimateBytes } from "./backlog.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { Prefetcher } from "./prefetcher.ts";
@@ -193,7 +193,7 @@ export class Feed implements Relay {
     this.#diskReportedAt = Date.now();
     const text =
       `the subscribers of ${toDestinationKey(this.#topic)} wait for a slow one, whose messages ` +
-      `cannot be written to disk: close it, or give TMPDIR a writable folder with more space (${describeError(cause)})`;
+      `cannot be written to disk: close it, or give TMPDIR a writable folder with more space (${describeFailure(cause)})`;
     this.#context.onProblem(new Error(text, { cause }));
   }
 

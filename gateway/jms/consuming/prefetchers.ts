@@ -17,9 +17,10 @@ import {
   describeSubscription,
   getDurableId,
 } from "../../../core/destination/durable-queue.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
-import { describeError, Refusal } from "../errors.ts";
+import { Refusal } from "../errors.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { canHaveFeed, Feeds, type OpenPrefetcher } from "./feeds.ts";
@@ -315,7 +316,7 @@ function stuckMessageError(
 /** The handler is the gateway's own, so its stack says nothing about why the application failed. */
 function withoutHandlerStack(problem: Error): Error {
   if (!(problem instanceof SpanMqError) || problem.code !== "HANDLER_FAILED") return problem;
-  const text = `${problem.message}: ${describeError(problem.cause)}`;
+  const text = `${problem.message}: ${describeFailure(problem.cause)}`;
   return new SpanMqError(text, { code: problem.code });
 }
 

@@ -7,9 +7,10 @@ import {
   isFifoDestination,
 } from "../../../client/internal.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import { isScheduleProperty } from "../../../core/message/schedule-properties.ts";
 import type { Broker } from "../broker.ts";
-import { describeError, isRefusal, Refusal } from "../errors.ts";
+import { isRefusal, Refusal } from "../errors.ts";
 
 /** A connection gets no more room to send while this much waits for AWS. */
 const maxPendingBytes = 16 * 1_024 * 1_024;
@@ -151,6 +152,6 @@ function isCertain(error: unknown): boolean {
 function inDoubtError(destination: string, cause: unknown): SpanMqError {
   const text =
     `a message to ${destination} may or may not have been sent, so the gateway closed the ` +
-    `connection: ${describeError(cause)}`;
+    `connection: ${describeFailure(cause)}`;
   return new SpanMqError(text, { code: "SEND_IN_DOUBT", cause });
 }

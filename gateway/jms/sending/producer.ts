@@ -2,10 +2,11 @@ import type { Typed } from "rhea";
 import { checkSendDestination } from "../../../client/internal.ts";
 import { hasLargeMessages } from "../../../core/config/large-messages.ts";
 import type { Destination } from "../../../core/destination/destination.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import { fromAmqpMessage } from "../../messages/from-amqp.ts";
 import { checkExists } from "../addresses.ts";
 import type { Broker } from "../broker.ts";
-import { describeError, Refusal, toAmqpError } from "../errors.ts";
+import { Refusal, toAmqpError } from "../errors.ts";
 import type { Link, Transfer } from "../link.ts";
 import { acceptedState, rejectedState, transactionalState } from "../performatives.ts";
 import type { ConnectionScope, LinkHandler } from "../scope.ts";
@@ -51,7 +52,7 @@ export function serveProducer(
     else if (!isSettled) settle(state);
     else {
       // The client waits for no outcome, so only closing the link can tell it.
-      const text = `a presettled message was not sent: ${describeError(error)}`;
+      const text = `a presettled message was not sent: ${describeFailure(error)}`;
       broker.context.onProblem(new Error(text, { cause: error }));
       fail(error);
     }

@@ -1,8 +1,9 @@
 import { SpanMqError } from "../../../client/index.ts";
 import { checkMessage } from "../../../client/internal.ts";
+import { describeFailure } from "../../../core/error-text.ts";
 import type { Broker } from "../broker.ts";
 import type { HeldMessage } from "../consuming/held-message.ts";
-import { describeError, limitExceeded, Refusal } from "../errors.ts";
+import { limitExceeded, Refusal } from "../errors.ts";
 import type { Outcome } from "../performatives.ts";
 import type { Outbox, Outgoing } from "./outbox.ts";
 
@@ -89,7 +90,7 @@ export class Transactions {
       else failInputs(transaction);
     } catch (cause) {
       this.#undo(transaction);
-      const text = `the transaction was rolled back: ${describeError(cause)}`;
+      const text = `the transaction was rolled back: ${describeFailure(cause)}`;
       throw new Refusal("amqp:transaction:rollback", text);
     } finally {
       this.#committingCount -= 1;
@@ -125,7 +126,7 @@ export class Transactions {
     if (errors.length === outputs.length) throw cause;
     const text =
       `a commit sent only ${outputs.length - errors.length} of its ${outputs.length} messages, ` +
-      `so the gateway closed the connection: ${describeError(cause)}`;
+      `so the gateway closed the connection: ${describeFailure(cause)}`;
     this.#drop(new SpanMqError(text, { code: "SEND_IN_DOUBT", cause }));
     return false;
   }
