@@ -58,7 +58,7 @@ const workersByMode: Readonly<Record<string, number>> = { fast: 3, slow: 5 };
 export default defineConfig(({ mode }) => ({
   test: {
     maxWorkers: workersByMode[mode] ?? 2,
-    ...(mode === "slow" && { sequence: { sequencer: LongestFirstSequencer } }),
+    ...(["slow", "release"].includes(mode) && { sequence: { sequencer: LongestFirstSequencer } }),
     taskTitleValueFormatTruncate: 200,
     reporters: ["default", new ClosingLineReporter()],
     env: {
