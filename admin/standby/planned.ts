@@ -7,6 +7,7 @@ import { canForward } from "../../core/config/connector-filter.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
 import { awsDepthLagMs, getCountSettleMs } from "../../core/config/timing.ts";
+import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { brokerId } from "../../core/ids.ts";
@@ -77,7 +78,7 @@ export async function promotePlanned(
   if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
   const lowest = new Map(initial);
   let settledAt: number | undefined;
-  let wasEmpty = getSettleMs(source) === 0;
+  let emptiness: Emptiness = getSettleMs(source) === 0 ? "zero-once" : "busy";
   return waitForRecovery(
     async (): Promise<Reading> => {
       const { waitingFor, ...moving } = await readDecision(network, promotion, homeMove);
@@ -91,10 +92,10 @@ export async function promotePlanned(
       const progress = { ...describeProgress(promotion, initial, lowest), ...moving };
       if (waitingFor) return { progress, waitingFor };
       if (!isSettled) return { progress, waitingFor: settling, isSettling: true };
-      const isEmpty = [...left.values()].every((messages) => messages === 0);
-      if (isEmpty && wasEmpty) return { progress };
-      wasEmpty = isEmpty;
-      if (isEmpty) return { progress, waitingFor: settling, isSettling: true };
+      const isZero = [...left.values()].every((messages) => messages === 0);
+      emptiness = addReading(emptiness, isZero);
+      if (emptiness === "empty") return { progress };
+      if (isZero) return { progress, waitingFor: settling, isSettling: true };
       return { progress, waitingFor: `broker ${promotion.from} to move its messages` };
     },
     withMoveTimeout(request, homeMove),

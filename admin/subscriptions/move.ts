@@ -12,7 +12,9 @@ import { findReadinessBlockers } from "../../core/broker/control/clients/readine
 import { findSetAsideEntry, getSetAsideQueue } from "../../core/broker/set-aside/targets.ts";
 import { durableRows, viewRows } from "../../core/broker/state/rows.ts";
 import { hasTopicFeed } from "../../core/config/feeds.ts";
+import { awsDepthLagMs } from "../../core/config/timing.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import {
   type DurableKey,
@@ -48,7 +50,7 @@ interface End {
 
 const detachTimeoutMs = 60_000;
 /** Deliveries that began before the detachment can still arrive, and SQS's counts lag as long. */
-const defaultSettleMs = 60_000;
+const defaultSettleMs = awsDepthLagMs;
 /** How long hidden messages may delay the end of a move. A killed move hides some for a minute. */
 const hiddenTimeoutMs = 90_000;
 
@@ -155,14 +157,13 @@ async function waitForDispatch(
 ): Promise<void> {
   const queues = await listUpstreamQueues(source);
   if (queues.length === 0) return;
-  let wasEmpty = false;
+  let emptiness: Emptiness = "busy";
   await waitUntil(
     async (elapsedMs) => {
       if (elapsedMs < settleMs) return false;
       const count = await countMessages(source.broker, queues);
-      if (count === 0 && wasEmpty) return true;
-      wasEmpty = count === 0;
-      if (wasEmpty || elapsedMs < settleMs + detachTimeoutMs) return false;
+      emptiness = addReading(emptiness, count === 0);
+      if (count === 0 || elapsedMs < settleMs + detachTimeoutMs) return emptiness === "empty";
       const names = queues.map(({ arn }) => getResourceName(arn)).join(" or ");
       throw new SpanMqError(
         `${source.label} was not moved, because ${count} messages wait for dispatch in ${names}: ` +

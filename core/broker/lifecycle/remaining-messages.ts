@@ -1,3 +1,4 @@
+import { addReading, type Emptiness } from "../../delivery/emptiness.ts";
 import type { QueueDepths } from "../../ports/queues.ts";
 import type { StackQueues } from "./stack-queues.ts";
 
@@ -39,14 +40,16 @@ async function waitUntilEmpty(
   ports: CountPorts,
   queues: readonly string[],
 ): Promise<readonly NonEmptyQueue[]> {
-  let previous = await findNonEmptyQueues(ports, queues);
-  for (let poll = 2; ; poll += 1) {
-    await ports.sleep(Math.max(ports.depthLag, minPollIntervalMs));
+  let emptiness: Emptiness = "busy";
+  let busy: readonly NonEmptyQueue[] = [];
+  for (let poll = 1; poll <= maxPolls; poll += 1) {
+    if (poll > 1) await ports.sleep(Math.max(ports.depthLag, minPollIntervalMs));
     const latest = await findNonEmptyQueues(ports, queues);
-    const busy = latest.length > 0 ? latest : previous;
-    if (busy.length === 0 || poll === maxPolls) return busy;
-    previous = latest;
+    emptiness = addReading(emptiness, latest.length === 0);
+    if (emptiness === "empty") return [];
+    if (emptiness === "busy") busy = latest;
   }
+  return busy;
 }
 
 /** Reads each queue's approximate message count once. */

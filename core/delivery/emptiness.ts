@@ -1,0 +1,11 @@
+/** What SQS's counts have shown so far. Only `empty` proves that no message is left. */
+export type Emptiness = "busy" | "zero-once" | "empty";
+
+/**
+ * Adds a reading. Counts are approximate, so queues are empty only after two zeros in a row. Take
+ * the first once it can include the last send: see `getCountSettleMs`.
+ */
+export function addReading(previous: Emptiness, isZero: boolean): Emptiness {
+  if (!isZero) return "busy";
+  return previous === "busy" ? "zero-once" : "empty";
+}
