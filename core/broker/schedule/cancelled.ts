@@ -13,7 +13,7 @@ import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
 import type { Wave } from "../dispatch/shared/source.ts";
 import { describeError } from "../health/faults.ts";
 import type { BrokerIdentity } from "../identity.ts";
-import type { CopyCollector } from "../standby/dispatch.ts";
+import type { CollectorPorts } from "../standby/dispatch.ts";
 import { findCancellation } from "./markers.ts";
 import { endScheduled, readScheduled } from "./store.ts";
 
@@ -23,7 +23,7 @@ export interface CancellationPorts {
   readonly cancellations: CancellationStore;
 }
 
-type Ports = CancellationPorts & { readonly copies: CopyCollector };
+type Ports = CancellationPorts & CollectorPorts;
 
 /**
  * Drops the cancelled messages of a wave, and passes all other records to `route`. Returns the

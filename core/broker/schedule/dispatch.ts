@@ -19,18 +19,17 @@ import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
 import { encodeBatch } from "../dispatch/send/requests.ts";
 import type { Wave } from "../dispatch/shared/source.ts";
 import { describeError } from "../health/faults.ts";
-import { type CopyCollector, noteForwarded } from "../standby/dispatch.ts";
+import { type CollectorPorts, noteForwarded } from "../standby/dispatch.ts";
 import { maxQueueDelayMs, type ResendPorts, resendToIngress } from "./resend.ts";
 import { endScheduled, readScheduled, type ScheduledRow, storeScheduled } from "./store.ts";
 import { postponeStorage, takeWriteBudget } from "./write-budget.ts";
 
 export { type CancellationPorts, routeUnlessCancelled } from "./cancelled.ts";
 
-interface SchedulingPorts extends ResendPorts {
+interface SchedulingPorts extends ResendPorts, CollectorPorts {
   readonly counters: Counters;
   readonly events: EventSender;
   readonly fetchedBodies?: FetchedBodies | undefined;
-  readonly copies: CopyCollector;
 }
 
 /** A message for one destination that is not due yet. */

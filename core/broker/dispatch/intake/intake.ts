@@ -172,25 +172,27 @@ async function routeWave(
 /** The steps that follow the sends, for a wave and for a run. */
 async function finishWave(
   ports: IntakePorts,
-  wave: Wave,
+  { source, broker, records, arrivals }: Wave,
   planned: readonly PlannedMessage[],
   results: readonly MessageDeliveryResult[],
   now: number,
 ): Promise<readonly RecordOutcome[]> {
   const unsent = planned.filter((entry) => !requiresSend(entry));
-  const nonMessageResults = await handleNonMessages(ports, wave);
-  await adviseOfMessages(ports, wave.broker, planned, results, now);
-  await notifyControl(ports, wave.arrivals, unsent, results);
-  await reportFailingTargets(ports, wave.records, results, now);
+  const sourceName = getSourceName(source);
+  const deadLetters = await deadLetterUndecodable(ports.targets, sourceName, records, arrivals);
+  const confirmations = await confirmSubscriptions(ports.subscriptions, arrivals);
+  await adviseOfMessages(ports, broker, planned, results, now);
+  await notifyControl(ports, arrivals, unsent, results);
+  await reportFailingTargets(ports, records, results, now);
   const resultsByRef = groupBy([...results, ...unsent], (result) =>
     "outcome" in result ? result.delivery.ref : result.ref,
   );
-  return wave.arrivals.map((arrival, index) =>
+  return arrivals.map((arrival, index) =>
     toRecordOutcome(
       arrival,
       resultsByRef.get(arrival.ref) ?? [],
-      nonMessageResults.get(arrival.ref),
-      wave.records[index]?.receiveCount ?? 1,
+      deadLetters.get(arrival.ref) ?? confirmations.get(arrival.ref),
+      records[index]?.receiveCount ?? 1,
     ),
   );
 }
@@ -319,17 +321,6 @@ function createDeliveryOptions(ports: IntakePorts, wave: Wave): DeliveryOptions 
     broker: wave.broker,
     unpackedRefs: new Set(wave.records.flatMap(({ ref, packRef }) => (packRef ? [ref] : []))),
   };
-}
-
-/** Dead-letters undecodable records and confirms SNS subscriptions. Returns results by `ref`. */
-async function handleNonMessages(
-  { targets, subscriptions }: IntakePorts,
-  { source, records, arrivals }: Wave,
-): Promise<ReadonlyMap<string, SendResult>> {
-  const sourceName = getSourceName(source);
-  const deadLetters = await deadLetterUndecodable(targets, sourceName, records, arrivals);
-  const confirmations = await confirmSubscriptions(subscriptions, arrivals);
-  return new Map([...confirmations, ...deadLetters]);
 }
 
 /**
