@@ -104,5 +104,6 @@ const maxVerifiedPerKey = 100;
 
 function rememberVerified(verified: Set<string>, cacheKey: string): void {
   verified.add(cacheKey);
-  for (const oldest of verified) if (verified.size > maxVerifiedPerKey) verified.delete(oldest);
+  const [oldest = ""] = verified;
+  if (verified.size > maxVerifiedPerKey) verified.delete(oldest);
 }

@@ -155,7 +155,8 @@ async function sendBatch(
   batch: readonly OutgoingMessage[],
   call: BatchCall,
 ): Promise<readonly SendResult[]> {
-  const bytes = batch.reduce((sum, { wire }) => sum + countWireBytes(wire), 0);
+  // `splitIntoBatches` exceeds the limit only with a single message.
+  const bytes = batch.length === 1 && batch[0] ? countWireBytes(batch[0].wire) : 0;
   if (bytes > maxPayloadBytes) {
     const why = `${bytes} bytes exceeds the SQS and SNS limit of ${maxPayloadBytes}`;
     return batch.map(() => ({ status: "rejected", cause: "too-large", why }));

@@ -7,7 +7,7 @@ import {
   bodyBucketPrefix,
   type PhysicalKind,
   resourcePrefix,
-  toPhysicalName,
+  toBoundedName,
 } from "./physical-name.ts";
 
 /** The names, ARNs and URLs of one broker's AWS resources. */
@@ -30,7 +30,7 @@ export function getBrokerAddresses(
   const prefix = resourcePrefix(network, location.id);
   // SQS allows 80 characters in a name, and SNS 256. `PhysicalKind` explains "q", "sys" and so on.
   const buildName = (kind: PhysicalKind, name: string, limit: 80 | 256 = 80) =>
-    toPhysicalName(network, location.id, kind, name, hash, { limit });
+    toBoundedName(`${prefix}${kind}-`, name, hash, limit);
   const queue = (name: string) => buildName("q", name);
   const topic = (name: string) => buildName("t", name, 256);
   const temporary = (name: string) => buildName("tmp", name);

@@ -192,6 +192,7 @@ export class FaultMonitor {
 
   /** Returns the faults whose last returning record is now finished. Other records prove nothing. */
   #endRetries(records: readonly SQSRecord[], failed: readonly SQSRecord[]): string[] {
+    if (this.#returning.size === 0) return [];
     const finished = records.filter((record) => !failed.includes(record));
     const ended = new Set(
       finished.flatMap(({ messageId }) => this.#returning.get(messageId)?.faultId ?? []),

@@ -39,6 +39,8 @@ export interface Sinks {
   count(name: string, link: string, value: number): void;
   /** True at the debug level, where the successes of a batch do not share a line. */
   readonly logsEachMessage?: boolean;
+  /** True above the info level, where the logger would discard the lines of successes. */
+  readonly omitsInfo?: boolean;
 }
 
 export interface LoggedStep extends Omit<Step, "verdict" | "reason"> {
@@ -60,9 +62,13 @@ export function createObserver(sinks: Sinks): Observer {
   };
 }
 
-function logSteps({ log, logsEachMessage }: Sinks, outcomes: readonly RecordOutcome[]): void {
+function logSteps(sinks: Sinks, outcomes: readonly RecordOutcome[]): void {
+  const { log, logsEachMessage, omitsInfo } = sinks;
   const lines = outcomes.flatMap(({ messageId, inboundLink: link, steps }) =>
-    steps.map((step) => ({ messageId, link, ...toLoggedStep(step) })),
+    steps
+      .map(toLoggedStep)
+      .filter((step) => !omitsInfo || getLogLevel(step) === "warn")
+      .map((step) => ({ messageId, link, ...step })),
   );
   for (const line of logsEachMessage ? lines : mergeSuccessLines(lines))
     log(getLogLevel(line), line.verdict, line);
@@ -166,6 +172,7 @@ export function createPowertoolsSinks(
   const metrics = createMetricWriter(serviceName);
   return {
     logsEachMessage: ["DEBUG", "TRACE"].includes(logger.getLevelName()),
+    omitsInfo: !["INFO", "DEBUG", "TRACE"].includes(logger.getLevelName()),
     log: (level, message, fields) => logger[level](message, { ...fields }),
     count: (name, link, value) => {
       if (hasLegacyMetrics) metrics.addDimensions({ broker, link });

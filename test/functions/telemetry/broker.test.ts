@@ -94,6 +94,20 @@ describe("broker observer", () => {
     expect(counts).toEqual([["refusedEvents", "none", 1]]);
   });
 
+  test.for([
+    { level: "INFO", lineCount: 7 },
+    { level: "WARN", lineCount: 3 },
+  ])("builds only the lines that the level $level keeps", ({ level, lineCount }) => {
+    vi.stubEnv("POWERTOOLS_LOG_LEVEL", level);
+    const source = { broker: brokerId("us"), metricOwner: { network: "n" } };
+    const sinks = createPowertoolsSinks({ ...source, hasLegacyMetrics: false }, "spanmq-dispatch");
+    vi.unstubAllEnvs();
+    const log = vi.fn();
+    createObserver({ ...sinks, log, count() {} }).dispatched(outcomes);
+    expect(log).toHaveBeenCalledTimes(lineCount);
+    expect(log.mock.calls.filter(([logged]) => logged === "warn")).toHaveLength(3);
+  });
+
   test("logs one line per outcome, with its reason", () => {
     const { told, lines } = setUpObserver();
     told.dispatched(outcomes);

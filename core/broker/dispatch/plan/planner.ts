@@ -3,7 +3,7 @@ import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { findHomedQueue } from "../../../config/homes.ts";
 import { listStandbysFor } from "../../../config/standby.ts";
 import { mapSelected } from "../../../delivery/map-selected.ts";
-import { splitComposite } from "../../../destination/composite.ts";
+import { isComposite, splitComposite } from "../../../destination/composite.ts";
 import {
   type Destination,
   type DestinationKey,
@@ -92,10 +92,10 @@ export async function planRoutes(
   broker: BrokerRecord,
   now: number,
 ): Promise<readonly PlannedMessage[]> {
-  const messages = arrivals.map((routable) => ({
-    ...routable,
-    message: markArrivalIfLate(broker, routable),
-  }));
+  const messages = arrivals.map((routable) => {
+    const message = markArrivalIfLate(broker, routable);
+    return message === routable.message ? routable : { ...routable, message };
+  });
   const context = await loadContext(ports, messages, broker, now);
   const groupOwners = await loadGroupOwners(ports, context, messages);
   const planned = await planWithinLimits({ ...context, groupOwners }, messages);
@@ -111,6 +111,7 @@ export async function planRoutes(
 
 /** Splits a message for a composite destination into one message per part. */
 export function splitByDestination(routable: RoutableMessage): RoutableMessage[] {
+  if (!isComposite(routable.message.destination)) return [routable];
   return splitComposite(routable.message.destination).map((destination) => ({
     ...routable,
     message: { ...routable.message, destination },
@@ -196,6 +197,7 @@ async function planWithinLimits(
   const balanced = await balanceLoad(context, routed);
   const planned = balanced.map((entry) => scheduleExpiryCheck(context, entry));
   const overLimit = await reserveLinkSlots(context, planned);
+  if (overLimit.size === 0) return planned;
   const replanned = await mapSelected(
     planned,
     (entry) => (overLimit.has(entry) ? entry : undefined),
@@ -364,7 +366,8 @@ function scheduleExpiryCheck(
   planned: PlannedMessage,
 ): PlannedMessage {
   const { plan, message } = planned;
-  return { ...planned, plan: withExpiryCheck(plan, message, getPolicy(message.destination), now) };
+  const checked = withExpiryCheck(plan, message, getPolicy(message.destination), now);
+  return checked === plan ? planned : { ...planned, plan: checked };
 }
 
 /** Reserves prefetch and rate slots on links, and returns the messages that did not get both. */

@@ -42,9 +42,10 @@ export async function sendToTargets(
   context: SendContext,
   deliveries: readonly MessageDelivery[],
 ): Promise<readonly DeliverySendResult<Plan>[]> {
+  const fanOuts = deliveries.filter(({ plan }) => plan.action === "fan-out");
+  if (fanOuts.length === 0) return encodeAndSend(context, deliveries);
   const { connectors } = context.broker.config;
   const singles = deliveries.filter(({ plan }) => plan.action !== "fan-out");
-  const fanOuts = deliveries.filter(({ plan }) => plan.action === "fan-out");
   const unsentParts = fanOuts.flatMap((fanOut) => splitFanOut(fanOut, connectors));
 
   const batch = [...singles, ...unsentParts.map(({ delivery }) => delivery)];
@@ -92,6 +93,7 @@ function findFailedLinks(
   deliveries: readonly MessageDelivery[],
   sendResults: readonly SendResult[],
 ): readonly (readonly [string, LinkLane])[] {
+  if (deliveries.every((_, index) => sendResults[index]?.status === "accepted")) return [];
   const linkSends = pairWithResults(deliveries, sendResults).flatMap(([{ plan }, result]) =>
     plan.action === "send" && plan.target.to === "link"
       ? [{ lane: getLinkLane(plan.target.link, plan.destination), result }]

@@ -13,6 +13,7 @@ export function reportOrderRisks(
   planned: readonly PlannedMessage[],
   now: number,
 ): Promise<readonly PlannedMessage[]> {
+  if (!planned.some(({ groupRoute }) => groupRoute)) return Promise.resolve(planned);
   const reports = new Map<string, Promise<void>>();
   return Promise.all(
     planned.map(async (entry): Promise<PlannedMessage> => {
