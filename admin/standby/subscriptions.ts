@@ -5,11 +5,11 @@ import { findSubscriptionBlockers } from "../../core/broker/control/clients/read
 import {
   createDeliveryTest,
   findOwnSubscription,
-  isDelivered,
   type OwnSubscription,
 } from "../../core/broker/standby/jobs/own-subscriptions.ts";
 import { durableRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
+import { findStandby } from "../../core/config/standby.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -79,8 +79,8 @@ export function addSubscriptions(
     .filter(({ possibleRepeats }) => possibleRepeats)
     .map(
       (count) =>
-        `${describeCount(count)} may get ${count.possibleRepeats} of its messages twice. They ` +
-        `reached ${result.broker} when SNS may not have delivered to the subscription there.`,
+        `${describeCount(count)} may get ${count.possibleRepeats} of its messages twice, because ` +
+        `SNS can also deliver them at ${result.broker}.`,
     );
   const skips = counts
     .filter(({ unconfirmed }) => unconfirmed)
@@ -88,7 +88,7 @@ export function addSubscriptions(
       (count) =>
         `${describeCount(count)} should already have ${count.unconfirmed} messages from its first ` +
         `15 minutes at ${result.broker}, so they are not sent again. If SNS was slow to start and ` +
-        "any is missing, use spanmq replay with --subscription.",
+        "any is missing, use spanmq replay with --subscription for those 15 minutes.",
     );
   const warning = [result.warning, ...problems, ...repeats, ...skips].filter(Boolean).join("\n");
   return {
@@ -231,9 +231,13 @@ async function transfer(
   let unconfirmed = 0;
   const { moved } = await moveDurable(network, request, async (message, heldAt) => {
     const state = await findState(message, heldAt);
-    if (state === "unknown") possibleRepeats++;
-    if (state === "unconfirmed") unconfirmed++;
-    return isDelivered(state);
+    if (state === "delivered" || state === "missing") return state === "delivered";
+    // The move deletes a message that it skips, and only a standby can replay it.
+    const canReplay = findStandby(config, request.from, message.destination)?.broker === request.to;
+    const isSkipped = state === "unconfirmed" && canReplay;
+    if (isSkipped) unconfirmed++;
+    else possibleRepeats++;
+    return isSkipped;
   });
   return {
     total: moved,

@@ -232,7 +232,7 @@ describe("a finished job", () => {
     const subscriptions = [{ ...count, subscription: "app:audit", possibleRepeats: 2 }];
     const { admin } = setUp({ outcome: { subscriptions } });
     const { warning } = await admin.promote({ from: "us", to: "eu" });
-    expect(warning).toContain("app:audit) may get 2 of its messages twice. They reached eu");
+    expect(warning).toContain("app:audit) may get 2 of its messages twice, because SNS");
   });
 
   test("says how to get the messages that a slow SNS may have missed", async () => {

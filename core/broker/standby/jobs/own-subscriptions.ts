@@ -60,13 +60,11 @@ export type DeliveryState =
   | "delivered"
   /** SNS has delivered it, unless the subscription took longer than `subscriptionGrace` to start. */
   | "unconfirmed"
-  /** It was published before the subscription was ready, so SNS may have delivered it. */
+  /** SNS may have delivered it, or will if another broker still forwards it. */
   | "unknown"
-  /** It has not been published here. SNS will deliver it if it still arrives. */
-  | "expected"
   | "missing";
 
-/** The longest delay that AWS documents for a change of an SNS subscription. */
+/** How long SNS may take to apply a filter policy. AWS gives no figure for a subscription. */
 const snsPropagationMs = 15 * 60_000;
 
 /**
@@ -94,21 +92,17 @@ export function createDeliveryTest(
 
     const readyAt = getReadyTime(row, madeAt);
     const getState = (publishedAt: number): DeliveryState => {
-      if (publishedAt < readyAt) return "unknown";
-      return publishedAt < readyAt + snsPropagationMs ? "unconfirmed" : "delivered";
+      if (publishedAt >= readyAt + snsPropagationMs) return "delivered";
+      return publishedAt < readyAt || row.filter ? "unknown" : "unconfirmed";
     };
     // A message that is published here has no claim, and its producer's clock may be ahead.
     if (message.brokerPath[0] === self)
       return heldAt < madeAt ? "missing" : getState(Math.min(message.timestamp, heldAt));
     const arrival = await readClaim(getArrivalKey(message, "inbound", message.destination));
-    if (!arrival) return heldAt < readyAt ? "missing" : "expected";
+    if (!arrival) return heldAt < readyAt ? "missing" : "unknown";
     if (arrival.claimedAt < madeAt) return "missing";
     return (await isSettled(arrival)) ? getState(arrival.claimedAt) : "unknown";
   };
-}
-
-export function isDelivered(state: DeliveryState): boolean {
-  return state === "delivered" || state === "unconfirmed";
 }
 
 /** Returns the time since which SNS has served a subscription without a gap. */

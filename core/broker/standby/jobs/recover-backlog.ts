@@ -1,13 +1,16 @@
-import { toDestination } from "../../../destination/destination.ts";
+import { canForward } from "../../../config/connector-filter.ts";
+import { type Destination, toDestination } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
+import type { BrokerId } from "../../../ids.ts";
 import type { Recovery } from "../../../message/message.ts";
 import { encodeEntry } from "../../../standby/record-format.ts";
 import type { Stay } from "../../../standby/selection.ts";
+import { getLocalAddresses } from "../../local-addresses.ts";
 import { readMessages, toStayBatches } from "../journal/read.ts";
 import { writeSegment } from "../journal/segment.ts";
 import type { StandbyContext } from "../ports.ts";
 import { type Backlog, readOrderedStays, readStays } from "./backlog.ts";
-import { findInboundTarget, type SendReport, sendCopies } from "./send.ts";
+import { type SendReport, sendCopies } from "./send.ts";
 
 /**
  * Sends a backlog to this broker's inbound queue from the primary, where the audit drops what has
@@ -23,7 +26,10 @@ export async function recoverBacklog(
 ): Promise<boolean> {
   if (backlog.pages.length === 0) return true;
   const destination = toDestination(backlog.index.destination);
-  const target = findInboundTarget(context, backlog.primary, destination);
+  const target = {
+    kind: "inbound",
+    queue: findInboundQueue(context, backlog.primary, destination),
+  } as const;
   const recover = async (stays: readonly Stay[]): Promise<boolean> => {
     for (const batch of toStayBatches(stays)) {
       if (!context.hasTimeLeft()) return false;
@@ -45,6 +51,26 @@ export async function recoverBacklog(
   }
   for await (const stays of readStays(context, backlog)) if (!(await recover(stays))) return false;
   return true;
+}
+
+/** Prefers the link that the primary uses, so that its earlier FIFO messages are ahead. */
+function findInboundQueue(
+  { broker: { config }, identity }: StandbyContext,
+  primary: BrokerId,
+  destination: Destination,
+): string {
+  const links = config.connectors.filter(
+    ({ from, to, fifo }) =>
+      from === primary && to === config.broker && (fifo || !isFifo(destination)),
+  );
+  const link = links.find((other) => !other.removed && canForward(other, destination)) ?? links[0];
+  if (!link)
+    throw new Error(
+      `no link from ${primary} to ${config.broker} can carry ${destination.name}: ` +
+        `add one, and deploy ${config.broker}`,
+    );
+  const own = getLocalAddresses(config, identity.hash);
+  return own.inboundQueue(primary, link.name, isFifo(destination));
 }
 
 async function closeStays(

@@ -1,11 +1,8 @@
 import { toBatches } from "../../../batches.ts";
-import type { NetworkConnector } from "../../../config/broker-config.ts";
-import { canForward } from "../../../config/connector-filter.ts";
 import { missingResult } from "../../../delivery/pair-results.ts";
-import { type Destination, toDestinationKey } from "../../../destination/destination.ts";
-import { isFifo, isFifoName } from "../../../destination/fifo.ts";
+import { toDestinationKey } from "../../../destination/destination.ts";
+import { isFifoName } from "../../../destination/fifo.ts";
 import { groupBy } from "../../../group-by.ts";
-import type { BrokerId } from "../../../ids.ts";
 import { encodeBridged, encodeMessages } from "../../../message/encode/encode.ts";
 import { getMessageGroup, getSharedQueueGroup } from "../../../message/group.ts";
 import type { Message, WireMessage } from "../../../message/message.ts";
@@ -107,30 +104,6 @@ export function sendToSubscription(
     { kind: "subscription", queue: own.clientQueue(queue), ...(isDeclared && { wrap }) },
     copies.map(([stay, message]) => [stay, message && localize(message)]),
   );
-}
-
-/** Prefers the link that the primary uses, so that its earlier FIFO messages are ahead. */
-export function findInboundTarget(
-  { broker: { config }, identity }: StandbyContext,
-  primary: BrokerId,
-  destination: Destination,
-): SendTarget & { readonly link: NetworkConnector } {
-  const links = config.connectors.filter(
-    ({ from, to, fifo }) =>
-      from === primary && to === config.broker && (fifo || !isFifo(destination)),
-  );
-  const link = links.find((other) => !other.removed && canForward(other, destination)) ?? links[0];
-  if (!link)
-    throw new Error(
-      `no link from ${primary} to ${config.broker} can carry ${destination.name}: ` +
-        `add one, and deploy ${config.broker}`,
-    );
-  const own = getLocalAddresses(config, identity.hash);
-  return {
-    kind: "inbound",
-    link,
-    queue: own.inboundQueue(primary, link.name, isFifo(destination)),
-  };
 }
 
 function sign(

@@ -37,11 +37,10 @@ import {
   createDeliveryTest,
   type DeliveryState,
   findOwnSubscription,
-  isDelivered,
   type OwnSubscription,
 } from "./own-subscriptions.ts";
 import { scanCopies } from "./retained.ts";
-import { sendPromoted, type TopicCopy } from "./send-promoted.ts";
+import { sendToSubscription } from "./send.ts";
 
 // The part of a promotion that recovers durable subscriptions.
 
@@ -61,11 +60,13 @@ interface TopicStay extends Stay {
   readonly siblings: readonly Stay[];
 }
 
+type Copy = readonly [Stay & { readonly state: DeliveryState }, Message | undefined];
+
 /** How long a new subscription may take beyond `subscriptionGrace`. */
 const collectingPatienceMs = 90_000;
 
 /** Decides what becomes of the copies that a subscription lacks. Returns what to add to its count. */
-type CopyHandler = (recovery: Recovery, copies: readonly TopicCopy[]) => Promise<Partial<JobCount>>;
+type CopyHandler = (recovery: Recovery, copies: readonly Copy[]) => Promise<Partial<JobCount>>;
 
 /**
  * Counts what the subscriptions would get. Returns false if time ran out. The count reads all of
@@ -234,7 +235,9 @@ function scanTopic(
       const matching = await selectMatching(job, recovery, candidates, messages);
       const unconfirmed = countState(matching, "unconfirmed");
       if (unconfirmed > 0) addCount(job, recovery, { unconfirmed });
-      const lacking = keepFirstSends(matching.filter(([{ state }]) => !isDelivered(state)));
+      const lacking = keepFirstSends(
+        matching.filter(([{ state }]) => state === "missing" || state === "unknown"),
+      );
       if (lacking.length === 0) continue;
       const copies = lacking.filter(([{ at }]) => at >= startTime);
       const skipped = lacking.length - copies.length;
@@ -305,12 +308,12 @@ async function selectMatching(
   { selector, own }: Recovery,
   stays: readonly Stay[],
   messages: ReadonlyMap<Stay, Message>,
-): Promise<TopicCopy[]> {
+): Promise<Copy[]> {
   const { identity, stateStore, claims } = context;
   const matches = selector === undefined ? () => true : compileSelector(selector);
   const findState =
     own && createDeliveryTest({ ...identity, stateStore, readClaim: claims.read }, own);
-  const copies = await mapConcurrently(stays, 64, async (stay): Promise<TopicCopy[]> => {
+  const copies = await mapConcurrently(stays, 64, async (stay): Promise<Copy[]> => {
     const message = messages.get(stay);
     if (message && !matches(message)) return [];
     const state = message && findState ? await findState(message, stay.at) : "missing";
@@ -319,12 +322,12 @@ async function selectMatching(
   return copies.flat();
 }
 
-function countState(copies: readonly TopicCopy[], state: DeliveryState): number {
+function countState(copies: readonly Copy[], state: DeliveryState): number {
   return copies.filter(([stay]) => stay.state === state).length;
 }
 
 /** A `sync` client copies each send of a `deduplicationId`, and a lost primary merges none. */
-function keepFirstSends(copies: readonly TopicCopy[]): TopicCopy[] {
+function keepFirstSends(copies: readonly Copy[]): Copy[] {
   const sends = groupBy(copies, ([stay, message]) =>
     message ? getDeduplicationId(message) : stay,
   );
@@ -334,15 +337,21 @@ function keepFirstSends(copies: readonly TopicCopy[]): TopicCopy[] {
 async function sendRecovered(
   job: PromoteJob,
   recovery: Recovery,
-  copies: readonly TopicCopy[],
+  copies: readonly Copy[],
 ): Promise<Partial<JobCount>> {
   const { context, request } = job;
   const { own, queue } = recovery;
   // It was created after this step had listed the subscriptions.
   if (!own) throw new Error(`subscription ${queue} is not ready yet`);
+  const toPromoted = (message: Message): Message => ({
+    ...message,
+    brokerPath: [...message.brokerPath, request.from],
+    recovery: "promoted",
+  });
+  const promoted = copies.map(([stay, message]): Copy => [stay, message && toPromoted(message)]);
   const readable = copies.flatMap(([, message]) => message ?? []);
   await claimDeliveries(context, own, readable);
-  const { sent, failures, error } = await sendPromoted(context, request.from, own, copies);
+  const { sent, failures, error } = await sendToSubscription(context, own, promoted);
   const messages = new Map<Stay, Message | undefined>(copies);
   const keys = sent.map((stay) => ({
     key: getRecordedKey(own, messages.get(stay) as Message, context.identity.hash),
