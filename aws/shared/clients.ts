@@ -6,6 +6,7 @@ import { createCallQueue } from "./call-queue.ts";
 import { type CallReport, reportError, reportOutput } from "./call-reports.ts";
 import { type ConnectionPool, createConnectionPool, toRequestHandler } from "./connection-pool.ts";
 import { http } from "./node-http.ts";
+import { RequestHash } from "./request-hash.ts";
 import { type AwsService, type AwsSetup, explainAwsError } from "./setup.ts";
 
 /** The timeout, retry and concurrency limits of an SDK client. */
@@ -118,6 +119,7 @@ function buildConfig(
     region,
     maxAttempts,
     cacheMiddleware: true, // No middleware is added after a client's first call.
+    sha256: RequestHash,
     requestHandler: toRequestHandler(pool, requestTimeout),
     ...(endpoint && { endpoint }),
     ...(credentials && { credentials }),

@@ -32,8 +32,28 @@ export async function receiveMessages(
     MessageAttributeNames: ["All"],
     MessageSystemAttributeNames: [...systemAttributes],
   });
+  if (abortSignal) reuseMiddleware(command, sqs, abortSignal);
   const { Messages = [] } = await sqs.send(command, abortSignal && { abortSignal });
   return Messages;
+}
+
+type ReceiveHandler = ReturnType<ReceiveMessageCommand["resolveMiddleware"]>;
+const handlersBySignal = new WeakMap<AbortSignal, { sqs: SQSClient; handler: ReceiveHandler }>();
+
+/** The SDK's `cacheMiddleware` skips calls with a signal. This caches for polls that share one. */
+function reuseMiddleware(
+  command: ReceiveMessageCommand,
+  sqs: SQSClient,
+  signal: AbortSignal,
+): void {
+  const resolve = command.resolveMiddleware;
+  command.resolveMiddleware = (...args) => {
+    const cached = handlersBySignal.get(signal);
+    if (cached?.sqs === sqs) return cached.handler;
+    const handler = resolve.apply(command, args);
+    handlersBySignal.set(signal, { sqs, handler });
+    return handler;
+  };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import { isAccessDenied, isNotFoundError } from "../../aws/shared/errors.ts";
 import { receiveMessages } from "../../aws/sqs/messages.ts";
 import { SpanMqError } from "../shared/errors.ts";
-import { onAbort, sleep } from "../shared/waiting.ts";
+import { createSharedController, onAbort, sleep } from "../shared/waiting.ts";
 
 const activeWaitSeconds = 1;
 const idleWaitSeconds = 20;
@@ -49,6 +49,8 @@ export function createReceiver(
 ): (maxMessages: number) => Promise<Message[]> {
   const { receiveSqs, url, waitTimeSeconds, visibilitySeconds, signal, onProblem, onMissing } =
     options;
+  // Shutdown gives all brief polls the same deadline, and polls that share a signal cost less.
+  const briefPolls = createSharedController();
   let lastActiveAt = Date.now();
   let needCheckedAt = 0;
   let deniedSince: number | undefined;
@@ -70,7 +72,7 @@ export function createReceiver(
   async function requestMessages(maxMessages: number): Promise<Message[]> {
     const isIdle = waitTimeSeconds === undefined && Date.now() - lastActiveAt >= idleAfterMs;
     const waitSeconds = isIdle ? idleWaitSeconds : (waitTimeSeconds ?? activeWaitSeconds);
-    const request = new AbortController();
+    const request = isIdle ? new AbortController() : briefPolls;
     let abortTimer: NodeJS.Timeout | undefined;
     const removeListener = onAbort(signal, () => {
       abortTimer = setTimeout(

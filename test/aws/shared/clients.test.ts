@@ -1,7 +1,7 @@
-import { once } from "node:events";
+import { getEventListeners, once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { ReceiveMessageCommand, SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createCallQueue } from "../../../aws/shared/call-queue.ts";
 import {
@@ -10,6 +10,7 @@ import {
   remoteCallLimits,
 } from "../../../aws/shared/clients.ts";
 import { classifySendError } from "../../../aws/shared/errors.ts";
+import { receiveMessages } from "../../../aws/sqs/messages.ts";
 
 const QueueUrl = "http://127.0.0.1/123456789012/orders";
 const generous: CallLimits = { requestTimeout: 30_000, maxAttempts: 1 };
@@ -129,4 +130,50 @@ test("allows each address the round trip time of distant regions", async () => {
   expect(
     handler.httpHandlerConfigs().httpsAgent.options.autoSelectFamilyAttemptTimeout,
   ).toBeGreaterThanOrEqual(500);
+});
+
+test.for(["secret", "another sécret"])("signs as a plain SDK client does with %s", async (key) => {
+  useFakeClock();
+  const region = "eu-west-1";
+  const endpoint = "http://127.0.0.1:1";
+  const credentials = { accessKeyId: "test", secretAccessKey: key };
+  const request = { method: "POST", protocol: "http:", hostname: "127.0.0.1", path: "/" };
+  const body = new TextEncoder().encode("a view of an order").subarray(2, 9);
+  async function sign({ config }: SQSClient): Promise<string | undefined> {
+    const signer = await config.signer();
+    return (await signer.sign({ ...request, headers: {}, body })).headers.authorization;
+  }
+  const sqs = createSqsClients({ region, endpoints: { sqs: endpoint }, credentials })(region);
+  const signature = await sign(sqs);
+  expect(signature).toContain("Signature=");
+  expect(signature).toBe(await sign(new SQSClient({ region, endpoint, credentials })));
+});
+
+test("builds the middleware once for polls that share a signal, and still aborts them", async () => {
+  let requestCount = 0;
+  const { sqs } = await startSqs(generous, (response) => {
+    if (++requestCount !== 3) response.end("{}");
+  });
+  const inputs: object[] = [];
+  let buildCount = 0;
+  sqs.middlewareStack.add((next) => {
+    buildCount += 1;
+    return (args) => {
+      inputs.push(args.input);
+      return next(args);
+    };
+  });
+  const poll = (maxMessages: number, { signal }: AbortController) =>
+    receiveMessages(sqs, QueueUrl, { maxMessages, waitSeconds: 1, abortSignal: signal });
+  const shared = new AbortController();
+  await poll(1, shared);
+  await poll(2, shared);
+  await expect.poll(() => getEventListeners(shared.signal, "abort")).toEqual([]);
+  const hanging = poll(3, shared);
+  await expect.poll(() => requestCount, { timeout: 10_000 }).toBe(3);
+  shared.abort();
+  await expect(hanging).rejects.toMatchObject({ name: "AbortError" });
+  expect(buildCount).toBe(1);
+  expect(inputs).toMatchObject([1, 2, 3].map((MaxNumberOfMessages) => ({ MaxNumberOfMessages })));
+  expect(await poll(1, new AbortController())).toEqual([]);
 });
