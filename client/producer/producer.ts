@@ -106,6 +106,7 @@ export function createProducer(context: ConnectionContext): Producer {
   const isDeduplicatedAtIngress = createIngressRule();
   const topicSenders = new Map<string, TopicSender>();
   const topicCreations = new Map<string, Promise<void>>();
+  let lastTarget: { text: string; kind: string; destination: Destination } | undefined;
 
   async function send(
     queue: string,
@@ -113,9 +114,7 @@ export function createProducer(context: ConnectionContext): Producer {
     options: SendOptions = {},
     linger?: Linger,
   ): Promise<Submission> {
-    const destination = parseDestinationOrTemporary(queue, "queue");
-    checkTypos(destination);
-    const message = buildMessage(destination, body, options);
+    const message = buildMessage(parseTarget(queue, "queue"), body, options);
     return traceSend(
       config.broker,
       message,
@@ -129,8 +128,7 @@ export function createProducer(context: ConnectionContext): Producer {
     options: SendOptions = {},
     linger?: Linger,
   ): Promise<Submission> {
-    const topic = parseDestinationOrTemporary(name, "topic");
-    checkTypos(topic);
+    const topic = parseTarget(name, "topic");
     // Encoding happens after an await, by which time the caller may have reused its buffer.
     const snapshot = snapshotBody(body);
     const message = { connection: context.id, ...buildMessage(topic, snapshot, options) };
@@ -145,6 +143,15 @@ export function createProducer(context: ConnectionContext): Producer {
       message,
       withOffload((...versions) => submit(linger, ...versions)),
     );
+  }
+
+  /** Consecutive sends usually have the same destination, which is then parsed only once. */
+  function parseTarget(text: string, kind: "queue" | "topic"): Destination {
+    if (lastTarget?.kind === kind && lastTarget.text === text) return lastTarget.destination;
+    const destination = parseDestinationOrTemporary(text, kind);
+    checkTypos(destination);
+    lastTarget = { text, kind, destination };
+    return destination;
   }
 
   function buildMessage(
@@ -237,8 +244,9 @@ export function createProducer(context: ConnectionContext): Producer {
     return {
       messageId: id,
       async complete(options) {
+        if (!context.standby) return id;
         const accepted = { ...sent, id, sequenceNumber, sentAt: Date.now() };
-        await context.standby?.copies.protect(accepted, continuesUnprotected(options));
+        await context.standby.copies.protect(accepted, continuesUnprotected(options));
         return id;
       },
     };

@@ -11,8 +11,11 @@ export function createDestinationChecker(
   onProblem: (problem: Error) => void,
 ): (destination: unknown, bareKind?: "queue") => void {
   const reported = new Set<string>();
+  let last: { readonly destination: string; readonly bareKind: unknown } | undefined;
   return (destination, bareKind) => {
     if (typeof destination !== "string" || reported.size >= maxReports) return;
+    if (destination === last?.destination && bareKind === last.bareKind) return;
+    last = { destination, bareKind };
     const text = destination
       .split(",")
       .map((part) => describeMistake(part.trim(), bareKind))

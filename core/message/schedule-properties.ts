@@ -27,6 +27,8 @@ const scheduleProperties: readonly (readonly [name: string, Meaning, "strict"?])
   ["x-opt-delivery-period", "repeat"],
 ];
 
+const scheduleNames: ReadonlySet<string> = new Set(scheduleProperties.map(([name]) => name));
+
 export const strictRepeatProperties: readonly string[] = scheduleProperties.flatMap(
   ([name, meaning, strict]) => (strict && meaning === "repeat" ? [name] : []),
 );
@@ -45,6 +47,7 @@ interface Values {
  * message's timestamp, or from `now` if it has none.
  */
 export function findUnmetSchedule(message: Values, now: number): string | undefined {
+  if (!hasScheduleProperty(message)) return undefined;
   return scheduleProperties.find(([name, meaning]) => {
     const value = readValue(message, name) ?? "0";
     if (value === "0") return false;
@@ -58,6 +61,7 @@ export function findUnmetSchedule(message: Values, now: number): string | undefi
  * means the same. Returns `undefined` if it has none, or if it already has a strict one.
  */
 export function withStrictName<T extends Values>(message: T, now: number): T | undefined {
+  if (!hasScheduleProperty(message)) return undefined;
   for (const [name, meaning, strict] of scheduleProperties) {
     const value = readValue(message, name);
     if (value === undefined || meaning === "repeat" || !isMilliseconds(value)) continue;
@@ -72,7 +76,14 @@ export function withStrictName<T extends Values>(message: T, now: number): T | u
 }
 
 export function isScheduleProperty(name: string): boolean {
-  return scheduleProperties.some(([known]) => known === name);
+  return scheduleNames.has(name);
+}
+
+/** Few messages have one, and this check is much cheaper than reading every known name. */
+export function hasScheduleProperty({ properties, native }: Values): boolean {
+  for (const name in properties) if (isScheduleProperty(name)) return true;
+  for (const name in native) if (isScheduleProperty(name)) return true;
+  return false;
 }
 
 export function readValue({ properties, native }: Values, name: string): string | undefined {

@@ -4,6 +4,7 @@ import { isFifo } from "../destination/fifo.ts";
 import type { Message } from "./message.ts";
 import {
   delayProperty,
+  hasScheduleProperty,
   isMilliseconds,
   readValue,
   strictRepeatProperties,
@@ -30,6 +31,7 @@ export function isScheduled({ delayMs, deliveryTime }: Schedule): boolean {
 
 /** Reads ActiveMQ's scheduling properties, from JMS properties or SQS message attributes. */
 export function readScheduleProperties(message: Values): Schedule | { readonly fault: string } {
+  if (!hasScheduleProperty(message)) return {};
   const repeat = strictRepeatProperties.find((name) => (readValue(message, name) ?? "0") !== "0");
   if (repeat !== undefined)
     return {

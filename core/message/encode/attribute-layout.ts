@@ -40,6 +40,8 @@ export function layOutAttributes(
   message: Content,
   callerAttributes: readonly string[],
 ): AttributeLayout {
+  if (message.destination.kind !== "topic" && Object.keys(message.native ?? {}).length === 0)
+    return { asAttributes: {}, inHeader: {} };
   // Reserving the name `destination` does two things for a dead letter (`burial` is its id). First,
   // a producer's attribute of that name moves into the header. The broker would otherwise read it
   // as the address when the dead letter is moved back. Second, nothing fills the reserved slot

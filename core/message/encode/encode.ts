@@ -183,12 +183,9 @@ function encodeUnsigned(
 ): WireMessage {
   const { body, content } = encodeBody(message.body);
   const { asAttributes, inHeader } = layOutAttributes(message, callerAttributes);
-  const header = {
-    v: headerVersions.original,
-    ...fields,
-    ...buildJmsFields(message, inHeader),
-    content,
-  };
+  const header = { v: headerVersions.original, ...fields };
+  assignDefined(header, buildJmsFields(message, inHeader));
+  assignDefined(header, { content });
   return buildWireMessage(body, asAttributes, header, message.fairGroup);
 }
 
