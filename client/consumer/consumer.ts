@@ -157,6 +157,8 @@ export function startConsumer(
   }
 
   function onDeleted(record: TransportRecord): void {
+    // The entry refers to its own key, so only a full garbage collection would free it.
+    deliveries.delete(record);
     const acknowledged = handled.get(record);
     const receipt = receipts.get(record) ?? acknowledged?.message;
     if (receipt) standby?.receipts.sendSoon(receipt);

@@ -108,6 +108,7 @@ const commonFieldChecks: Readonly<Record<string, (value: unknown) => boolean>> =
   kid: isId,
   sig: isText,
 };
+const commonChecksByName = new Map(Object.entries(commonFieldChecks));
 
 const minVersionSchema = onFirstUse(() => z.object({ min: z.int().default(1) }));
 
@@ -145,7 +146,7 @@ function isId(value: unknown): boolean {
 
 function isCommonHeader(json: unknown): json is Header {
   if (typeof json !== "object" || json === null || !Object.hasOwn(json, "v")) return false;
-  return Object.entries(json).every(
-    ([name, value]) => Object.hasOwn(commonFieldChecks, name) && commonFieldChecks[name]?.(value),
-  );
+  const fields = json as Record<string, unknown>;
+  for (const name in fields) if (!commonChecksByName.get(name)?.(fields[name])) return false;
+  return true;
 }
