@@ -3,7 +3,7 @@ import { toTransportRecord } from "../../aws/shared/codec.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { sleep } from "../shared/waiting.ts";
-import { defaultVisibilitySeconds, type SourceQueue } from "./source-queue.ts";
+import { defaultVisibilitySeconds, gatherMs, type SourceQueue } from "./source-queue.ts";
 
 /** SQS rejects hiding a message past 12 hours from its receive. One minute allows for latency. */
 const maxHiddenMs = (12 * 60 - 1) * 60_000;
@@ -92,7 +92,9 @@ export class InFlightMessage {
     // The receive may have had an earlier, shorter timeout. The first extension is then due now.
     let attemptedAt = isChanging ? Number.NEGATIVE_INFINITY : this.#receivedAt;
     for (;;) {
-      await sleep(Math.max(0, attemptedAt + this.#visibilityMs / 3 - Date.now()), signal);
+      const waitMs = attemptedAt + this.#visibilityMs / 3 - gatherMs - Date.now();
+      if (waitMs > 0) await sleep(waitMs, signal);
+      if (!signal.aborted) await this.#queue.gatherExtensions();
       attemptedAt = Date.now();
       if (signal.aborted || attemptedAt >= deadline) return;
       this.#lastExtension = this.#extend();

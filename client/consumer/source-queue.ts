@@ -11,8 +11,10 @@ import { parseReceiveLimit } from "../../aws/sqs/receive-limit.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { createBatcher, withEntryIds } from "../shared/batcher.ts";
 import { SpanMqError } from "../shared/errors.ts";
+import { sleep } from "../shared/waiting.ts";
 
 export const defaultVisibilitySeconds = 30;
+export const gatherMs = 1;
 const attributeCacheMs = 60_000;
 const maxEntryAttempts = 3;
 /** SQS takes up to a minute to apply a changed attribute. The rest allows for clock skew. */
@@ -31,6 +33,8 @@ export interface SourceQueue {
   readonly url: string;
   deleteMessage(entry: { ReceiptHandle: string }): Promise<void>;
   changeVisibility(entry: { ReceiptHandle: string; VisibilityTimeout: number }): Promise<void>;
+  /** Resumes its callers together within `gatherMs`, so that they share a batch. */
+  gatherExtensions(): Promise<void>;
   /** Cached for a minute. Falls back to the last known values; never rejects. */
   getSettings(): Promise<QueueSettings>;
   /**
@@ -51,6 +55,14 @@ export function createSourceQueue(
     mayHaveReceiveLimit: true,
   };
   let cached: { readonly settings: Promise<QueueSettings>; readonly expiresAt: number } | undefined;
+  let gathering: Promise<void> | undefined;
+
+  function gatherExtensions(): Promise<void> {
+    gathering ??= sleep(gatherMs).then(() => {
+      gathering = undefined;
+    });
+    return gathering;
+  }
 
   function getSettings(): Promise<QueueSettings> {
     if (!cached || cached.expiresAt <= Date.now())
@@ -87,6 +99,7 @@ export function createSourceQueue(
     changeVisibility: batchCalls((Entries) =>
       sqs.send(new ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries })),
     ),
+    gatherExtensions,
     getSettings,
     getMaxReceiveSize,
   };

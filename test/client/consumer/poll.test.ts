@@ -100,6 +100,14 @@ describe("visibility heartbeat", () => {
     },
   );
 
+  test("extends the messages of one receive in one call", async () => {
+    broker.enqueue(numbered(10));
+    await consume(() => sleep(25_000));
+    await advance(26_000);
+    const calls = broker.calls.filter(({ action }) => action === "ChangeMessageVisibilityBatch");
+    expect(calls.map(({ bodies }) => bodies.length)).toEqual([10, 10]);
+  });
+
   test("stops after maxExtensionMs", async () => {
     broker.enqueue(["a"]);
     const started = await consume(() => sleep(100_000), { maxExtensionMs: 15_000 });
