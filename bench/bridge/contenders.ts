@@ -18,7 +18,7 @@ export interface Contender {
   readonly port: PortName;
   /** How many consumers it opens at the source. @default 1 */
   readonly consumers?: number;
-  /** A new JVM needs many messages before it has compiled its code. */
+  /** A new JVM or Node process needs many messages before it has compiled its code. */
   readonly warmUpRounds: number;
   start(source: BenchmarkBroker, targetPort: number): Promise<RunningBridge>;
 }
@@ -31,7 +31,7 @@ export function describeSpanMq(mode: string, maxInFlight: number): Contender {
   return {
     name: `SpanMQ, ${mode}`,
     port: "amqpPort",
-    warmUpRounds: 1,
+    warmUpRounds: 2,
     start: (source, port) => startSpanMq(source, describeAmqpEnd(port, queue), mode, maxInFlight),
   };
 }
