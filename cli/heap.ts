@@ -11,6 +11,14 @@ export function limitHeapGrowth(): void {
 }
 
 /**
+ * Keeps optimized code through the full collections that `limitHeapGrowth` makes frequent. V8 would
+ * forget the shapes of short-lived objects after two of them, and compile the AMQP codec again.
+ */
+export function keepOptimizedCode(): void {
+  setFlagsFromString("--retain-maps-for-n-gc=1000");
+}
+
+/**
  * Lets the young generation grow to `maxBytes`, after `limitHeapGrowth`. V8 shrinks it to 1 MB in
  * a quiet period. At that size, each message in flight outlives it and needs a full collection.
  * `--max-semi-space-size` would do the same, but has no effect once the process has started.

@@ -3,7 +3,7 @@ import type { BridgeEvent, HealthServer, StandaloneBridge } from "../../bridge/i
 import { createIntegerParser } from "../arguments.ts";
 import type { LoadedBridge } from "../bridge-file.ts";
 import { CliError } from "../errors.ts";
-import { allowYoungGeneration, limitHeapGrowth } from "../heap.ts";
+import { allowYoungGeneration, keepOptimizedCode, limitHeapGrowth } from "../heap.ts";
 import { escapeLine, print, toJson } from "../output.ts";
 import { waitForShutdownSignal } from "../shutdown.ts";
 
@@ -75,6 +75,7 @@ async function runBridgeFile(file: string, options: RunOptions): Promise<void> {
   const bridges = loaded.map(({ bridge }) => bridge);
   if (check) return;
   limitHeapGrowth();
+  keepOptimizedCode();
   allowYoungGeneration(youngGenerationBytes);
   const server = await serveHealth(bridges, options, log);
   try {
