@@ -114,11 +114,15 @@ export function toTrailMark(endId: string, hash: Hash): string {
 export function exportTrail<M extends Portable>(message: M): M {
   const { bridgeTrail } = message;
   if (!bridgeTrail) return message;
-  const value = `${message.id};${bridgeTrail.join(",")}`;
-  return {
-    ...message,
-    properties: { ...message.properties, [trailProperty]: { type: "string", value } },
-  };
+  return { ...message, properties: addTrailProperty(message.properties, message.id, bridgeTrail) };
+}
+
+export function addTrailProperty<P extends TypedProperties>(
+  properties: P,
+  id: string | undefined,
+  trail: readonly string[],
+): P {
+  return { ...properties, [trailProperty]: { type: "string", value: `${id};${trail.join(",")}` } };
 }
 
 /**

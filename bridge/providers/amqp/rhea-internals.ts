@@ -1,4 +1,6 @@
 import rhea, { type Connection, type Delivery, type Sender, type Session, type Typed } from "rhea";
+// @ts-expect-error rhea has no declarations for this module.
+import frames from "rhea/lib/frames.js";
 import type { Reader, TypeDesc, Writer } from "rhea/typings/types.js";
 
 // This file and rhea-serial-numbers.ts hold every use of rhea beyond its declared interface.
@@ -19,6 +21,7 @@ type FrameHandlers = Record<"on_transfer" | "on_attach", (frame: Frame) => void>
 const codec = rhea.types as unknown as {
   readonly Reader: typeof Reader;
   readonly Writer: typeof Writer;
+  readonly by_code: Readonly<Record<number, TypeDesc | undefined>>;
   Map32(keysAndValues: Typed[]): Typed;
 };
 const coordinatorDescriptor = 0x30;
@@ -34,6 +37,14 @@ const transferFieldsBytes = 128;
 
 /** Reads 64-bit integers and timestamps as eight bytes, because rhea rounds some beyond 2^53. */
 export class ExactReader extends codec.Reader {
+  /** Reads a value without a descriptor directly. rhea would first wrap its type code in an object. */
+  override read(): Typed {
+    const type = codec.by_code[this.buffer[this.position] ?? 0];
+    if (!type) return super.read();
+    this.position += 1;
+    return this.read_value(type);
+  }
+
   override read_fixed_width(type: TypeDesc): number | Buffer {
     const is64Bit = type.width === 8 && type.name !== "Double";
     return is64Bit ? this.read_bytes(8) : super.read_fixed_width(type);
@@ -247,11 +258,20 @@ export function toUnsettled({ id, link, remote_settled }: Delivery): Unsettled {
   return { id, link, remote_settled };
 }
 
-export function settle(delivery: Unsettled, outcome: Typed): void {
-  const { incoming } = delivery.link.session as unknown as {
-    incoming: { update(delivery: Unsettled, isSettled: boolean, outcome: Typed): void };
-  };
-  incoming.update(delivery, true, outcome);
+/**
+ * Settles deliveries of one link, with one frame for each run of consecutive ids. rhea would write a
+ * frame for each delivery after the first gap, and for almost each delivery in a transaction.
+ */
+export function settle(deliveries: readonly Unsettled[], state: Typed): void {
+  const unsettled = deliveries.filter((delivery) => !delivery.remote_settled);
+  let first: number | undefined;
+  for (const [index, { id, link }] of unsettled.entries()) {
+    first ??= id;
+    if (unsettled[index + 1]?.id === id + 1) continue;
+    const session = link.session as unknown as { output(frame: unknown): void };
+    session.output(frames.disposition({ role: true, first, last: id, settled: true, state }));
+    first = undefined;
+  }
 }
 
 /** Frees the bytes of each message once it is written. rhea keeps them, but never resends them. */

@@ -154,7 +154,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     for (const { bytes, transfer } of this.#prefetched) {
       const decoded = decodeMessage(bytes, this.#connection, this.#link);
       const limit = this.#connection.isRabbitMq && { deliveryLimit: readRabbitMqLimit(bytes) };
-      deliveries.push({ ...decoded, ...limit, transfer });
+      deliveries.push(Object.assign(decoded, limit, { transfer }));
       takenBytes += bytes.length;
       if (deliveries.length >= maxMessages || takenBytes >= maxBytes) break;
     }
@@ -169,7 +169,7 @@ class AmqpSource implements SourceConnection<AmqpDelivery> {
     this.#connection.throwIfEnded();
     const transfers = deliveries.map(({ transfer }) => transfer);
     if (this.#transactions) await this.#transactions.acknowledge(transfers);
-    else for (const transfer of transfers) settle(transfer, accepted);
+    else settle(transfers, accepted);
   }
 
   async deadLetter(delivery: AmqpDelivery, cause: DeadLetterCause): Promise<boolean> {

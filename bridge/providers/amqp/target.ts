@@ -80,6 +80,9 @@ class AmqpTarget implements TargetConnection {
       const unanswered = [...this.#pending.values()].map(({ fingerprint }) => fingerprint);
       if (result?.status === "rejected") quarantine.recordDisconnect(unanswered, result);
     });
+    connection.waitForFailure().catch((error: Error) => {
+      for (const { resolve } of this.#pending.values()) resolve(toFailure(error));
+    });
     // The thread that a full Classic blocks is also the one that sends heartbeats.
     if (connection.isClassic) connection.tolerateSilenceWhile(() => this.#pending.size > 0);
     this.#onOutcome("accepted", () => ({ status: "accepted" }));
@@ -145,11 +148,8 @@ class AmqpTarget implements TargetConnection {
     const rejection = this.#quarantine.findRejection(fingerprint);
     if (rejection) return rejection;
     const sent = { id: message.id, fingerprint };
-    const sending =
-      deadline === undefined
-        ? this.#transmit(bytes, sent)
-        : this.#transmitBefore(deadline, bytes, sent);
-    return sending.catch((error: Error) => ({ status: "failed", detail: error.message }));
+    if (deadline === undefined) return this.#transmit(bytes, sent);
+    return this.#transmitBefore(deadline, bytes, sent).catch(toFailure);
   }
 
   async #transmitBefore(deadline: number, bytes: Buffer, sent: SentMessage): Promise<TargetResult> {
@@ -164,11 +164,17 @@ class AmqpTarget implements TargetConnection {
     { id, fingerprint }: SentMessage,
     onQueued?: (delivery: Delivery) => void,
   ): Promise<TargetResult> {
-    return this.#connection.wait((resolve) => {
+    try {
+      this.#connection.throwIfEnded();
       const delivery = this.#sender.send(bytes, undefined, 0);
-      this.#pending.set(delivery, { id, fingerprint, resolve });
+      const answer = new Promise<TargetResult>((resolve) => {
+        this.#pending.set(delivery, { id, fingerprint, resolve });
+      });
       onQueued?.(delivery);
-    });
+      return answer;
+    } catch (error) {
+      return Promise.resolve(toFailure(error as Error));
+    }
   }
 
   #onOutcome(event: string, toResult: (id: string, error: Failure) => TargetResult): void {
@@ -193,6 +199,10 @@ class AmqpTarget implements TargetConnection {
       ? { status: "full", detail }
       : { status: "rejected", reason: "target-refused", detail };
   }
+}
+
+function toFailure({ message }: Error): TargetResult {
+  return { status: "failed", detail: message };
 }
 
 /** Both brokers use the condition `failed` for most causes, so the description counts too. */

@@ -57,10 +57,8 @@ export class TransactedAcknowledger {
   async #commit(): Promise<void> {
     this.#connection.throwIfEnded();
     const state = describe([this.#transactionId, accepted], descriptors.transactionalState);
-    for (const delivery of this.#waiting ?? []) settle(delivery, state);
+    settle(this.#waiting ?? [], state);
     this.#waiting = undefined;
-    // rhea would otherwise write the commit before the acknowledgements.
-    this.#connection.flush();
     await Promise.all([
       this.#coordinator.end(this.#transactionId as Typed, "commit"),
       this.begin(),

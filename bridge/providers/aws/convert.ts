@@ -62,8 +62,7 @@ export function toSpanMqMessage(source: BridgeMessage, destination: Destination)
   const body = flattenBody(message.body);
   if (body.type !== message.body.type)
     properties.set(bodyTypeProperty, { type: "string", value: message.body.type });
-  return {
-    ...message,
+  return Object.assign(message, {
     id,
     destination,
     body,
@@ -71,7 +70,7 @@ export function toSpanMqMessage(source: BridgeMessage, destination: Destination)
     copies: 0,
     properties: Object.fromEntries(properties),
     native: Object.fromEntries(native),
-  };
+  });
 }
 
 /** Uses the type that a selector sees. An array, or an integer beyond a long, becomes a string. */

@@ -1,7 +1,7 @@
 import { isFifoName } from "../../destination/fifo.ts";
 import {
+  addTrailProperty,
   type BridgeRoute,
-  exportTrail,
   extendTrail,
   getOrigin,
   importTrail,
@@ -73,25 +73,26 @@ export function toTargetMessage(
   { message: source, id, origin, key }: Transfer,
   { ends, host, settings }: RunnerContext,
 ): TargetMessage {
-  const { jmsMessageId: sourceId = source.id, ...message } = source;
+  const { jmsMessageId: sourceId = source.id, bridgeTrail: _trail, ...message } = source;
   const now = host.now();
   const isOnce = settings.qualityOfServiceMode === "ONCE_AND_ONLY_ONCE";
-  const { bridgeTrail: _exported, ...bridged } = exportTrail({
-    ...message,
+  const properties =
+    settings.addMessageIDInHeader && sourceId
+      ? appendToIdList(message.properties, sourceId)
+      : message.properties;
+  const trail = extendTrail(source, toRoute(ends), origin, host.hash);
+  const bridged: TargetMessage & { deduplicationId?: string } = Object.assign(message, {
     id,
     timestamp: now,
     expiration: getTargetExpiration(message.expiration, now),
-    properties:
-      settings.addMessageIDInHeader && sourceId
-        ? appendToIdList(message.properties, sourceId)
-        : message.properties,
-    bridgeTrail: extendTrail(message, toRoute(ends), origin, host.hash),
+    properties: addTrailProperty(properties, id, trail),
   });
   // All bridges to a shared target use the same id, whatever their mode. Those that Lambda feeds
   // hash it for a FIFO target.
   if (ends.routeStore)
-    return { ...bridged, deduplicationId: isFifoName(ends.target.address) ? host.hash(id) : id };
-  return isOnce && key !== undefined ? { ...bridged, deduplicationId: key } : bridged;
+    bridged.deduplicationId = isFifoName(ends.target.address) ? host.hash(id) : id;
+  else if (isOnce && key !== undefined) bridged.deduplicationId = key;
+  return bridged;
 }
 
 /** Returns the message for the `unmatched` target. */

@@ -63,6 +63,19 @@ test("discards aborted transfers, and replaces the credit that they used", async
   expect(await first).toMatchObject([{ message: { body: { text: "next" } } }]);
 });
 
+test("acknowledges each run of consecutive deliveries with one frame", async () => {
+  const { source, first, session, transfer } = await connectSource();
+  const dispositions = captureFrames(session, "disposition");
+  for (const id of [0, 1, 2, 3]) transfer(id, encode(`${id}`));
+  const deliveries = [...(await first), ...(await receiveExactly(source, 3))];
+  await source.acknowledge(deliveries.toSpliced(1, 1));
+
+  await eventually(() => dispositions.map(({ first, last }) => [first, last])).toEqual([
+    [0, 0],
+    [2, 3],
+  ]);
+});
+
 describe("serial numbers wrap at 2^32", () => {
   test("in a source", async () => {
     const { source, first, session, transfer } = await connectSource(limit - 2);

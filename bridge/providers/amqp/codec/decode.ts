@@ -20,7 +20,7 @@ import {
   sectionCodes,
 } from "./format.ts";
 import { addOrigin, type SourceLink } from "./origin.ts";
-import { decodeValue, listEntries } from "./values.ts";
+import { decodeValue, findEntry, listEntries } from "./values.ts";
 
 const { types } = rhea;
 const defaultPriority = 4;
@@ -93,14 +93,14 @@ function findSectionName({ descriptor }: Typed): SectionName {
 
 function toDelivery(sections: Sections, dialect: Dialect): SourceDelivery {
   const message = toMessage(sections, dialect);
-  const properties = new Map(listEntries(sections.byName["application-properties"]));
-  const duplicateId = readText(properties.get(artemisDuplicateIdProperty));
+  const properties = sections.byName["application-properties"];
+  const duplicateId = readText(findEntry(properties, artemisDuplicateIdProperty));
   const delivery =
     message.id === undefined && duplicateId !== undefined
       ? { message, deduplicationId: duplicateId }
       : { message };
-  const isCompressed = properties.get("_AMQ_LARGE_COMPRESSED")?.value;
-  const size = readNumber(properties.get("_AMQ_LARGE_SIZE"));
+  const isCompressed = findEntry(properties, "_AMQ_LARGE_COMPRESSED")?.value;
+  const size = readNumber(findEntry(properties, "_AMQ_LARGE_SIZE"));
   return isCompressed && size !== undefined ? checkInflatedBody(delivery, size) : delivery;
 }
 
@@ -111,22 +111,25 @@ export function toMessage(sections: Sections, dialect: Dialect): BridgeMessage {
   const fields: Typed[] = byName.properties?.value ?? [];
   const [id, userId, _to, subject, replyTo, correlationId, contentType, contentEncoding] = fields;
   const [expiryTime, creationTime, groupId, groupSequence, replyToGroupId] = fields.slice(8);
-  const annotations = new Map(listEntries(byName["message-annotations"]));
+  const annotations = byName["message-annotations"];
+  const jmsType = findEntry(annotations, "x-opt-jms-msg-type");
+  const replyKind = findEntry(annotations, "x-opt-jms-reply-to");
 
   const content = omitUndefined({
     contentType: readText(contentType),
     contentEncoding: readText(contentEncoding),
   });
-  const jmsBody = decodeBody(sections, content, readNumber(annotations.get("x-opt-jms-msg-type")));
+  const jmsBody = decodeBody(sections, content, readNumber(jmsType));
   const body = jmsBody ?? { type: "bytes", bytes: new Uint8Array(sections.bodyBytes) };
   const isConverted = !jmsBody || (body.type === "text" && byName.data !== undefined);
   const amqp: AmqpExtension = omitUndefined({
-    ...content,
+    contentType: content.contentType,
+    contentEncoding: content.contentEncoding,
     replyToGroupId: readText(replyToGroupId),
     correlationId: typeof (correlationId?.value ?? "") === "string" ? undefined : correlationId,
     original: isConverted ? { body, sections: sections.bodyBytes } : undefined,
     // Classic's conversion adds only the first. An AMQP JMS client sets both.
-    isFromOpenWire: annotations.has("x-opt-jms-dest") && !annotations.has("x-opt-jms-msg-type"),
+    isFromOpenWire: !jmsType && findEntry(annotations, "x-opt-jms-dest") !== undefined,
   });
 
   const timeToLiveMs = readNumber(timeToLive);
@@ -142,7 +145,7 @@ export function toMessage(sections: Sections, dialect: Dialect): BridgeMessage {
     ...omitUndefined({
       id: formatId(id, dialect) || undefined,
       correlationId: formatId(correlationId, dialect),
-      replyTo: formatAddress(readText(replyTo), readNumber(annotations.get("x-opt-jms-reply-to"))),
+      replyTo: formatAddress(readText(replyTo), readNumber(replyKind)),
       type: readText(subject),
       groupId: readText(groupId),
       // JMS reads the unsigned field as a signed integer.

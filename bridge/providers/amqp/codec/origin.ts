@@ -23,6 +23,7 @@ export interface SourceLink {
 /** True for a wildcard or composite destination, in the syntax of the given broker. */
 export function coversSeveral(destination: Destination, { isClassic }: Dialect): boolean {
   if (isClassic && isComposite(destination)) return true;
+  if (!/[*>#]/.test(destination.name)) return false;
   const wildcards = isClassic ? ["*", ">"] : ["*", "#"];
   return destination.name.split(/\.|::/).some((element) => wildcards.includes(element));
 }
@@ -47,7 +48,7 @@ export function addOrigin(
     destination: toDestinationKey(actual ?? source.destination),
     artemis: canRetry ? findArtemisQueue(source, actual) : undefined,
   };
-  const amqp: AmqpExtension = { ...(delivery.message.extensions?.amqp as AmqpExtension), origin };
+  const amqp: AmqpExtension = { origin, ...(delivery.message.extensions?.amqp as AmqpExtension) };
   const message = { ...delivery.message, extensions: { amqp } };
 
   if (actual) {

@@ -77,6 +77,15 @@ export function encodeValue(value: BridgeValue): Typed {
   }
 }
 
+/** Returns the value of a map's last entry with this key. */
+export function findEntry(map: Typed | undefined, key: string): Typed | undefined {
+  const items = map?.value ?? [];
+  let found: Typed | undefined;
+  for (let index = 0; index + 1 < items.length; index += 2)
+    if (String(items[index].value) === key) found = items[index + 1];
+  return found;
+}
+
 /** rhea reads a map as a list of alternating keys and values. */
 export function listEntries(map: Typed | undefined): [string, Typed][] {
   const items = map?.value ?? [];
