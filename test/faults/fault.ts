@@ -8,6 +8,8 @@ export interface Fault {
   readonly name: string;
   /** Absolute path of the patch. */
   readonly patch: string;
+  /** Paths of the files that the patch changes. */
+  readonly changedFiles: readonly string[];
   /** Path of the test file. */
   readonly file: string;
   /** The titles of the test's suites and of the test itself, joined by ` > `. */
@@ -22,7 +24,8 @@ export function listFaults(): readonly Fault[] {
   return readdirSync(folder)
     .filter((name) => name.endsWith(".patch"))
     .map((name) => {
-      const groups = headerPattern.exec(readFileSync(`${folder}/${name}`, "utf8"))?.groups;
+      const text = readFileSync(`${folder}/${name}`, "utf8");
+      const groups = headerPattern.exec(text)?.groups;
       if (!groups)
         throw new Error(
           `${folder}/${name} must begin with the lines "Dies in: <file>" and "Test: <full name>".`,
@@ -30,6 +33,7 @@ export function listFaults(): readonly Fault[] {
       return {
         name: name.slice(0, -".patch".length),
         patch: resolve(folder, name),
+        changedFiles: text.match(/(?<=^\+\+\+ b\/).+/gm) ?? [],
         file: groups.file ?? "",
         test: groups.test ?? "",
       };

@@ -1,9 +1,9 @@
-import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { copySources } from "./copy-sources.ts";
 import { applyPatch, type Fault } from "./fault.ts";
+import { runScript } from "./run-script.ts";
+import { findTypeErrors } from "./type-errors.ts";
 
 /** The result for one fault. Only `dies` is a success: the test failed on an assertion. */
 export interface Finding {
@@ -19,18 +19,29 @@ export interface Finding {
   readonly why: string;
 }
 
-/** Applies each fault in turn to a copy of the repository, and checks that its test catches it. */
+const concurrentTests = 2;
+
+/** Applies each fault alone to a copy of the repository, and checks that its test catches it. */
 export async function runFaults(
   faults: readonly Fault[],
   progress: (line: string) => void,
 ): Promise<readonly Finding[]> {
-  const sources = copySources();
+  const typeErrors = await findTypeErrors(faults, copySources());
   const findings: Finding[] = [];
-  for (const [index, fault] of faults.entries()) {
-    const finding = await runFault(fault, sources);
-    findings.push(finding);
-    progress(`${index + 1} of ${faults.length} ${fault.name}: ${finding.verdict}`);
+  const remaining = faults.entries();
+  async function runRemaining(): Promise<void> {
+    const sources = copySources();
+    for (const [index, fault] of remaining) {
+      const errors = typeErrors.get(fault);
+      const finding: Finding =
+        errors === undefined
+          ? await runFault(fault, sources)
+          : { fault: fault.name, verdict: "doesn't compile", why: errors };
+      findings[index] = finding;
+      progress(`${index + 1} of ${faults.length} ${fault.name}: ${finding.verdict}`);
+    }
   }
+  await Promise.all(Array.from({ length: concurrentTests }, runRemaining));
   return findings;
 }
 
@@ -46,11 +57,7 @@ async function runFault(fault: Fault, sources: string): Promise<Finding> {
     return toFinding("doesn't apply", error instanceof Error ? error.message : String(error));
   }
   try {
-    const [typeErrors, result] = await Promise.all([
-      findTypeErrors(sources),
-      runNamedTest(fault, sources),
-    ]);
-    if (typeErrors !== undefined) return toFinding("doesn't compile", typeErrors);
+    const result = await runNamedTest(fault, sources);
     if (!result) return toFinding("its test is gone", `${fault.file} has no test ${fault.test}`);
     if (result.status === "passed") return toFinding("survives", `${fault.test} passes`);
     const [message = ""] = result.failureMessages;
@@ -61,34 +68,6 @@ async function runFault(fault: Fault, sources: string): Promise<Finding> {
   } finally {
     await applyPatch(fault, sources, "--reverse");
   }
-}
-
-async function runScript(
-  sources: string,
-  script: string,
-  ...args: readonly string[]
-): Promise<{ readonly failed: boolean; readonly stdout: string }> {
-  try {
-    const { stdout } = await promisify(execFile)(process.execPath, [script, ...args], {
-      cwd: sources,
-    });
-    return { failed: false, stdout };
-  } catch (error) {
-    const { stdout } = error as { readonly stdout?: string };
-    if (stdout === undefined) throw error;
-    return { failed: true, stdout };
-  }
-}
-
-/** Returns the compiler's errors, if any. Patches change only shipped source, so it skips tests. */
-async function findTypeErrors(sources: string): Promise<string | undefined> {
-  const { failed, stdout } = await runScript(
-    sources,
-    "node_modules/typescript/bin/tsc",
-    "-p",
-    "tsconfig.build.json",
-  );
-  return failed ? stdout : undefined;
 }
 
 interface TestResult {
