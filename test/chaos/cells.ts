@@ -47,9 +47,7 @@ const cellPattern = new RegExp(
  * `_-`, an underscore as `__` and a dot as `-`.
  */
 export function findCells(...things: readonly unknown[]): readonly Cell[] {
-  return [
-    ...new Set([...JSON.stringify(things).matchAll(cellPattern)].map(([name]) => parseCell(name))),
-  ];
+  return [...new Set(JSON.stringify(things).match(cellPattern)?.map(parseCell))];
 }
 
 function normaliseName(name: string): string {
@@ -62,11 +60,12 @@ function parseCell(name: string): Cell {
   return cellsByName.get(normaliseName(name)) ?? "queue.audited";
 }
 
+/** The lookbehind stops the search from starting again at each character of a long word. */
+const bodyPattern = /(?<![\w-])[\w-]+\.\w+\/\d+/g;
+
 /** Finds all complete message bodies, such as `queue.audited/17`, in the given values. */
 export function findBodies(...things: readonly unknown[]): readonly string[] {
-  return [
-    ...new Set([...JSON.stringify(things).matchAll(/[\w-]+\.\w+\/\d+/g)].map(([body]) => body)),
-  ];
+  return [...new Set(JSON.stringify(things).match(bodyPattern))];
 }
 
 export function createBody(cell: Cell, n: number): string {

@@ -27,8 +27,8 @@ export function identifySender(
   const account = brokers.find(({ id }) => id === broker)?.account;
   if (senderId === undefined || senderId === account) return { kind: "broker" };
   const [, session = ""] = senderId.split(":");
-  if (ownFunctions.some((name) => session === resourcePrefix(network, broker) + name))
-    return { kind: "broker" };
+  const prefix = resourcePrefix(network, broker);
+  if (ownFunctions.some((name) => session === prefix + name)) return { kind: "broker" };
   const [, encodedNetwork, encodedBroker] =
     /^spanmq-(\w+)-(\w+)-(?:control|deployment)$/.exec(session) ?? [];
   if (encodedNetwork !== encodeId(network)) return { kind: "client" };

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 
-function hashToFraction(...parts: readonly (string | number)[]): number {
-  return Number.parseInt(hash("sha256", parts.join("\n")).slice(0, 8), 16) / 2 ** 32;
+function hashToFraction(text: string): number {
+  return Number.parseInt(hash("sha256", text).slice(0, 8), 16) / 2 ** 32;
 }
 
 /**
@@ -9,10 +9,13 @@ function hashToFraction(...parts: readonly (string | number)[]): number {
  * independent, so an extra draw from one does not change the others.
  */
 export function createSeededRandom(seed: number): (stream: string) => number {
-  const drawCounts = new Map<string, number>();
-  return (stream) => {
-    const n = drawCounts.get(stream) ?? 0;
-    drawCounts.set(stream, n + 1);
-    return hashToFraction(seed, stream, n);
+  const streams = new Map<string, { readonly prefix: string; draws: number }>();
+  return (name) => {
+    let stream = streams.get(name);
+    if (!stream) {
+      stream = { prefix: `${seed}\n${name}\n`, draws: 0 };
+      streams.set(name, stream);
+    }
+    return hashToFraction(stream.prefix + stream.draws++);
   };
 }

@@ -38,9 +38,9 @@ export function createDeduplicator(now: () => number) {
 export function listReceivable<
   T extends { readonly visibleAt: number; readonly order?: FifoOrdering },
 >(messages: readonly T[], now: number): T[] {
-  const lockedGroups = new Set(
-    messages.filter(({ visibleAt }) => visibleAt > now).flatMap(({ order }) => order?.group ?? []),
-  );
+  const lockedGroups = new Set<string>();
+  for (const { visibleAt, order } of messages)
+    if (order && visibleAt > now) lockedGroups.add(order.group);
   return messages.filter(
     ({ visibleAt, order }) => visibleAt <= now && !(order && lockedGroups.has(order.group)),
   );

@@ -54,6 +54,7 @@ export interface MemoryQueues {
   changeVisibility(arn: string, receipt: string, seconds: number): void;
   /** Adds a visible duplicate of a received message, with the same message id. */
   twin(arn: string, receipt: string): void;
+  hasVisible(arn: string): boolean;
   /** The exact counts, for a test's own checks. */
   depth(arn: string): Depth | undefined;
   /** The counts that the product reads, which are up to `depthLagMs` old. */
@@ -83,8 +84,9 @@ export function createMemoryQueues(
   /** Drops the messages that are past retention and returns the rest. */
   const getMessages = (arn: string): StoredMessage[] | undefined => {
     const messages = queues.get(arn);
+    if (!messages?.length) return messages;
     const oldest = now() - retentionMs;
-    if (!messages?.some(({ sentAt }) => sentAt <= oldest)) return messages;
+    if (!messages.some(({ sentAt }) => sentAt <= oldest)) return messages;
     const retained = messages.filter(({ sentAt }) => sentAt > oldest);
     queues.set(arn, retained);
     return retained;
@@ -142,6 +144,7 @@ export function createMemoryQueues(
 
     receive: (arn, max, visibilityMs) => {
       const messages = getMessages(arn);
+      if (messages?.length === 0) return [];
       const batch = messages && listReceivable(messages, now()).slice(0, max);
       if (batch?.length) recordDepth(arn);
       return batch?.map((message) => receiveOne(message, visibilityMs));
@@ -169,6 +172,8 @@ export function createMemoryQueues(
       recordDepth(arn);
       if (message) queues.get(arn)?.push({ ...message, visibleAt: now(), receipt: "" });
     },
+
+    hasVisible: (arn) => getMessages(arn)?.some(({ visibleAt }) => visibleAt <= now()) ?? false,
 
     depth: (arn) => {
       const all = getMessages(arn);

@@ -34,8 +34,10 @@ function cloneFrozen<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return Object.freeze(value.map(cloneFrozen)) as T;
   const fields: Record<string, unknown> = {};
-  for (const [name, field] of Object.entries(value))
+  for (const name of Object.keys(value)) {
+    const field = value[name as keyof T];
     if (field !== undefined) fields[name] = cloneFrozen(field);
+  }
   return Object.freeze(fields) as T;
 }
 
@@ -58,7 +60,9 @@ export function createMemoryStateStore(
 
   const getPartition = (kind: RecordKind, scope: string) => {
     const key = `${kind}#${scope}`;
-    const partition = partitions.get(key) ?? new Map<string, Stored<unknown>>();
+    const existing = partitions.get(key);
+    if (existing) return existing;
+    const partition = new Map<string, Stored<unknown>>();
     partitions.set(key, partition);
     return partition;
   };

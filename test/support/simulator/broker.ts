@@ -50,6 +50,9 @@ function getRetrySeconds(batch: readonly BacklogRecord[], ref: string, isConflic
     : getBackOffSeconds(batch.find((record) => record.ref === ref)?.receiveCount ?? 1);
 }
 
+/** An idle queue still takes one `await`, on which the interleaving of a seed depends. */
+const idle = Promise.resolve(false);
+
 const handlerTimeoutMs = 60_000;
 const visibilityMs = 6 * handlerTimeoutMs;
 /** Short enough to redeliver a crashed batch within the FIFO deduplication window. */
@@ -189,7 +192,6 @@ export function createSimulatedBroker(
   };
 
   const runDispatch = async ({ source, arn }: SourceQueue): Promise<boolean> => {
-    if (!cloud.queues.depth(arn)?.visible) return false;
     const batch =
       cloud.queues.receive(
         arn,
@@ -392,7 +394,8 @@ export function createSimulatedBroker(
     /** Runs one batch from each queue, then the requested drains. Returns false if idle. */
     step: async (): Promise<boolean> => {
       const worked: boolean[] = [await runControl()];
-      for (const source of sources) worked.push(await runDispatch(source));
+      for (const source of sources)
+        worked.push(await (cloud.queues.hasVisible(source.arn) ? runDispatch(source) : idle));
       worked.push(await runDrains(), await standbyFunction.step());
       return worked.includes(true);
     },

@@ -111,6 +111,7 @@ export async function simulate(
   const conditions = {
     hangScheduler,
     reaches: (from: BrokerId, to: BrokerId) =>
+      unreachable.size === 0 ||
       ![from, to, toPairKey(from, to)].some((cut) => unreachable.has(cut)),
     getSendTimeout: (from: BrokerId, to: BrokerId) => sendTimeouts.get(`${from} ${to}`),
     admitsCall: () => {
@@ -456,7 +457,7 @@ function parseOrThrow(input: NetworkInput): Network {
 }
 
 function toPairKey(first: string, second: string): string {
-  return [first, second].toSorted().join(" ");
+  return first < second ? `${first} ${second}` : `${second} ${first}`;
 }
 
 export function bodies(prefix: string, count: number): string[] {

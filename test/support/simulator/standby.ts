@@ -64,14 +64,13 @@ export function createSimulatedStandby(
 
   /** `handle` returns the records that are finished. */
   async function poll(
-    queue: string,
+    arn: string,
     work: StandbyWork,
     handle: (
       ports: StandbyPorts,
       batch: readonly BacklogRecord[],
     ) => Promise<readonly BacklogRecord[]>,
   ): Promise<boolean> {
-    const arn = own.queueArn(queue);
     const batch = cloud.queues.receive(arn, work === "task" ? 1 : 10_000, visibilityMs) ?? [];
     if (batch.length === 0) return false;
     const finished = await invoke(work, (disturbed) => handle(disturbed, batch));
@@ -79,24 +78,32 @@ export function createSimulatedStandby(
     return true;
   }
 
+  const tasksArn = own.queueArn(own.standbyTasksQueue);
+  const journalQueues = primaries.flatMap((primary) =>
+    (["broker", "client"] as const).map((writer) => ({
+      primary,
+      writer,
+      arn: own.queueArn(own.journalQueue(primary, writer)),
+    })),
+  );
+
   return {
     ports,
     async step(): Promise<boolean> {
       if (primaries.length === 0) return false;
       const worked: boolean[] = [];
-      for (const primary of primaries)
-        for (const writer of ["broker", "client"] as const) {
-          const append = async (disturbed: StandbyPorts, batch: readonly BacklogRecord[]) => {
-            const { failures } = await appendRecords(disturbed, { primary, writer }, batch);
-            return batch.filter(({ ref }) => !failures.some((failure) => failure.ref === ref));
-          };
-          worked.push(await poll(own.journalQueue(primary, writer), "append", append));
-        }
+      for (const { primary, writer, arn } of journalQueues) {
+        const append = async (disturbed: StandbyPorts, batch: readonly BacklogRecord[]) => {
+          const { failures } = await appendRecords(disturbed, { primary, writer }, batch);
+          return batch.filter(({ ref }) => !failures.some((failure) => failure.ref === ref));
+        };
+        worked.push(await poll(arn, "append", append));
+      }
       const runTasks = async (disturbed: StandbyPorts, batch: readonly BacklogRecord[]) => {
         for (const record of batch) await runTask(disturbed, record);
         return batch;
       };
-      worked.push(await poll(own.standbyTasksQueue, "task", runTasks));
+      worked.push(await poll(tasksArn, "task", runTasks));
       return worked.includes(true);
     },
     async tick(): Promise<void> {
