@@ -1,3 +1,4 @@
+import { AssertionError } from "node:assert";
 import { checkInvariantsWith } from "../../../core/invariant.ts";
 
 // A broken rule is not thrown at once, because the broker would catch it and retry.
@@ -7,7 +8,7 @@ let broken: Error | undefined;
 export function watchInvariants(): void {
   broken = undefined;
   checkInvariantsWith((holds, rule) => {
-    if (!holds) broken ??= new Error(`broken invariant: ${rule}`);
+    if (!holds) broken ??= new AssertionError({ message: `broken invariant: ${rule}` });
   });
 }
 
