@@ -19,7 +19,7 @@ type Log = (bridgeName: string, fields: object, text: string) => void;
 
 const statusIntervalMs = 60_000;
 const exitGraceMs = 500;
-const youngGenerationBytes = 16 * 2 ** 20;
+const youngGenerationBytes = 8 * 2 ** 20;
 
 const help = `
 Examples:
