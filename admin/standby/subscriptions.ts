@@ -9,7 +9,6 @@ import {
 } from "../../core/broker/standby/jobs/own-subscriptions.ts";
 import { durableRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
-import { findStandby } from "../../core/config/standby.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -204,7 +203,7 @@ async function transfer(
   [source, target]: Pair,
   subscription: OwnSubscription,
   options: WaitOptions,
-): Promise<Pick<RecoveryCount, "total" | "sent" | "possibleRepeats" | "unconfirmed">> {
+): Promise<Pick<RecoveryCount, "total" | "sent" | "possibleRepeats">> {
   const { stateStore, config, readClaim } = target;
   const own = await createSubscription(target, subscription, options);
   await waitFor(options, async () => {
@@ -228,23 +227,13 @@ async function transfer(
   const records = { self: config.broker, stateStore, hash: sha256, readClaim };
   const findState = createDeliveryTest(records, own);
   let possibleRepeats = 0;
-  let unconfirmed = 0;
   const { moved } = await moveDurable(network, request, async (message, heldAt) => {
     const state = await findState(message, heldAt);
-    if (state === "delivered" || state === "missing") return state === "delivered";
-    // The move deletes a message that it skips, and only a standby can replay it.
-    const canReplay = findStandby(config, request.from, message.destination)?.broker === request.to;
-    const isSkipped = state === "unconfirmed" && canReplay;
-    if (isSkipped) unconfirmed++;
-    else possibleRepeats++;
-    return isSkipped;
+    // The move deletes a message that it skips, and no journal may have a copy.
+    if (state === "unknown" || state === "unconfirmed") possibleRepeats++;
+    return state === "delivered";
   });
-  return {
-    total: moved,
-    sent: moved,
-    ...(possibleRepeats > 0 && { possibleRepeats }),
-    ...(unconfirmed > 0 && { unconfirmed }),
-  };
+  return { total: moved, sent: moved, ...(possibleRepeats > 0 && { possibleRepeats }) };
 }
 
 /** @param check Returns what it is waiting for, if anything. */
