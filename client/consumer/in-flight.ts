@@ -3,7 +3,11 @@ import { toTransportRecord } from "../../aws/shared/codec.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { sleep } from "../shared/waiting.ts";
-import { defaultVisibilitySeconds, gatherMs, type SourceQueue } from "./source-queue.ts";
+import {
+  defaultVisibilitySeconds,
+  extensionBatchWindowMs,
+  type SourceQueue,
+} from "./source-queue.ts";
 
 /** SQS rejects hiding a message past 12 hours from its receive. One minute allows for latency. */
 const maxHiddenMs = (12 * 60 - 1) * 60_000;
@@ -92,7 +96,7 @@ export class InFlightMessage {
     // The receive may have had an earlier, shorter timeout. The first extension is then due now.
     let attemptedAt = isChanging ? Number.NEGATIVE_INFINITY : this.#receivedAt;
     for (;;) {
-      const waitMs = attemptedAt + this.#visibilityMs / 3 - gatherMs - Date.now();
+      const waitMs = attemptedAt + this.#visibilityMs / 3 - extensionBatchWindowMs - Date.now();
       if (waitMs > 0) await sleep(waitMs, signal);
       if (!signal.aborted) await this.#queue.gatherExtensions();
       attemptedAt = Date.now();

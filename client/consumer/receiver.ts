@@ -49,8 +49,8 @@ export function createReceiver(
 ): (maxMessages: number) => Promise<Message[]> {
   const { receiveSqs, url, waitTimeSeconds, visibilitySeconds, signal, onProblem, onMissing } =
     options;
-  // Shutdown gives all brief polls the same deadline, and polls that share a signal cost less.
-  const briefPolls = createSharedController();
+  // Shutdown gives all active polls the same deadline, and polls that share a signal cost less.
+  const activePolls = createSharedController();
   let lastActiveAt = Date.now();
   let needCheckedAt = 0;
   let deniedSince: number | undefined;
@@ -72,7 +72,7 @@ export function createReceiver(
   async function requestMessages(maxMessages: number): Promise<Message[]> {
     const isIdle = waitTimeSeconds === undefined && Date.now() - lastActiveAt >= idleAfterMs;
     const waitSeconds = isIdle ? idleWaitSeconds : (waitTimeSeconds ?? activeWaitSeconds);
-    const request = isIdle ? new AbortController() : briefPolls;
+    const request = isIdle ? new AbortController() : activePolls;
     let abortTimer: NodeJS.Timeout | undefined;
     const removeListener = onAbort(signal, () => {
       abortTimer = setTimeout(

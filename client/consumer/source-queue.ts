@@ -14,7 +14,7 @@ import { SpanMqError } from "../shared/errors.ts";
 import { sleep } from "../shared/waiting.ts";
 
 export const defaultVisibilitySeconds = 30;
-export const gatherMs = 1;
+export const extensionBatchWindowMs = 1;
 const attributeCacheMs = 60_000;
 const maxEntryAttempts = 3;
 /** SQS takes up to a minute to apply a changed attribute. The rest allows for clock skew. */
@@ -33,7 +33,7 @@ export interface SourceQueue {
   readonly url: string;
   deleteMessage(entry: { ReceiptHandle: string }): Promise<void>;
   changeVisibility(entry: { ReceiptHandle: string; VisibilityTimeout: number }): Promise<void>;
-  /** Resumes its callers together within `gatherMs`, so that they share a batch. */
+  /** Resumes its callers together within `extensionBatchWindowMs`, so that they share a batch. */
   gatherExtensions(): Promise<void>;
   /** Cached for a minute. Falls back to the last known values; never rejects. */
   getSettings(): Promise<QueueSettings>;
@@ -58,7 +58,7 @@ export function createSourceQueue(
   let gathering: Promise<void> | undefined;
 
   function gatherExtensions(): Promise<void> {
-    gathering ??= sleep(gatherMs).then(() => {
+    gathering ??= sleep(extensionBatchWindowMs).then(() => {
       gathering = undefined;
     });
     return gathering;

@@ -260,7 +260,7 @@ export function toUnsettled({ id, link, remote_settled }: Delivery): Unsettled {
 
 /**
  * Settles deliveries of one link, with one frame for each run of consecutive ids. rhea would write a
- * frame for each delivery after the first gap, and for almost each delivery in a transaction.
+ * frame for each delivery after the first gap, and for almost every delivery in a transaction.
  */
 export function settle(deliveries: readonly Unsettled[], state: Typed): void {
   const unsettled = deliveries.filter((delivery) => !delivery.remote_settled);

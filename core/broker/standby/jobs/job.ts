@@ -1,4 +1,3 @@
-import { addReading } from "../../../delivery/emptiness.ts";
 import type { DestinationKey } from "../../../destination/destination.ts";
 import type { Stored } from "../../../ports/state.ts";
 import { findCountKey } from "../../../standby/job-counts.ts";
@@ -137,7 +136,7 @@ export async function waitForQueues(
   const hasStalled = now - wait.lowestAt >= recordDelayMs + patienceMs;
   const isHeld = queues.some((queue, index) => mustEmpty.includes(queue) && counts[index] !== 0);
   const isOver = isSettled && !isHeld && (count === 0 || hasStalled);
-  const wasOver = context.depthLagMs === 0 || (job.state.wait && job.state.wasWaitOver);
+  const isConfirmed = context.depthLagMs === 0 || (job.state.wait && job.state.wasWaitOver);
   job.updateState({ wait, wasWaitOver: isOver });
-  return addReading(wasOver ? "zero-once" : "busy", isOver) === "empty" ? count : undefined;
+  return isOver && isConfirmed ? count : undefined;
 }
