@@ -4,7 +4,7 @@ import type { OrderCeilings } from "../support/histories/order-counts.ts";
  * The highest percentage of chaos runs in which each cause may occur. Half of the runs have lagging
  * counts. Each figure is a measured share, rounded up to cover the error of the sample.
  * The sample had 4,124 takeover scenarios and 1,139 network scenarios. For "outdated backlog count",
- * it had 600 takeover scenarios, and for "overtaking parked message" 300.
+ * it had 600 takeover scenarios, and for "overtaking parked message" 300. "early return" had 500 runs.
  */
 export const orderCeilings: OrderCeilings = {
   "reported: abandoned-route": { runsAtRisk: 12.5, runsReordered: 1.8 },
@@ -19,6 +19,7 @@ export const orderCeilings: OrderCeilings = {
   "uncounted backlog": { runsAtRisk: 7.7, runsReordered: 0.1 },
   "outdated backlog count": { runsAtRisk: 1.2, runsReordered: 0.1 },
   "overtaking parked message": { runsAtRisk: 3, runsReordered: 0.1 },
+  "early return": { runsAtRisk: 1.7, runsReordered: 0.1 },
   "unregistered consumer": { runsAtRisk: 0.5, runsReordered: 0.2 },
   "restored table": { runsAtRisk: 3.6, runsReordered: 0.2 },
   "removed connector": { runsAtRisk: 5, runsReordered: 0.3 },

@@ -1,18 +1,28 @@
 import { hasFormerRoute } from "../../../core/broker/handover/rules/stages.ts";
 import { type DestinationView, hasSharedConsumers } from "../../../core/routing/view.ts";
+import { readHeader } from "../../support/header.ts";
 import type { SimulatedNetwork } from "../../support/simulator/network.ts";
 import { findBodies } from "../cells.ts";
 import type { Ledger } from "../ledger.ts";
 import { listQueuedBodies } from "./final-state.ts";
 
-/** Permits a backlog's messages to overtake, if control stores a view without having seen them. */
+/** Permits a backlog's messages to lose their order, if control stores a view that misjudges them. */
 export function watchUnseenBacklogs(net: SimulatedNetwork, queue: string, ledger: Ledger): void {
   watchViews(net, queue, (at, before, after) => {
     if (exposesLaterBacklog(before, after))
       ledger.mayOvertake("uncounted backlog", listUncountedBacklog(net, at, queue));
     if (assumesEmptyBacklog(before, after))
       ledger.mayOvertake("outdated backlog count", findBodies(net.peekQueue(at, queue)));
+    if (!before?.handover && after.handover?.hasLaterBacklog)
+      ledger.mayBeOvertaken("early return", listReturnedBacklog(net, at, queue));
   });
+}
+
+/** A new handover treats the whole backlog as later, so further returns pass these messages. */
+function listReturnedBacklog(net: SimulatedNetwork, at: string, queue: string): readonly string[] {
+  return findBodies(
+    net.peekQueue(at, queue).filter(({ attributes }) => readHeader(attributes).path?.includes(at)),
+  );
 }
 
 /**

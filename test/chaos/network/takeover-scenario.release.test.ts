@@ -16,6 +16,7 @@ test.for([
   { seed: 80186, cause: "uncounted backlog", messagesOvertaken: 1 },
   { seed: 70520, cause: "outdated backlog count", messagesOvertaken: 3 },
   { seed: 183534, cause: "overtaking parked message", messagesOvertaken: 2 },
+  { seed: 813516, cause: "early return", messagesOvertaken: 6 },
 ] as const)("seed $seed reorders because of an $cause", async ({ seed, cause, ...count }) => {
   const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed));
   expect(findViolations(result)).toEqual([]);

@@ -15,6 +15,7 @@ export type OrderCause =
   | "uncounted backlog"
   | "outdated backlog count"
   | "overtaking parked message"
+  | "early return"
   | "visited broker"
   | "unregistered consumer"
   | "restored table"
