@@ -21,7 +21,9 @@ export function watchUnseenBacklogs(net: SimulatedNetwork, queue: string, ledger
 /** A new handover treats the whole backlog as later, so further returns pass these messages. */
 function listReturnedBacklog(net: SimulatedNetwork, at: string, queue: string): readonly string[] {
   return findBodies(
-    net.peekQueue(at, queue).filter(({ attributes }) => readHeader(attributes).path?.includes(at)),
+    net
+      .peekQueue(at, queue)
+      .filter(({ attributes }) => readHeader(attributes).path?.some((broker) => broker === at)),
   );
 }
 
