@@ -87,7 +87,7 @@ export function addSubscriptions(
       (count) =>
         `${describeCount(count)} should already have ${count.unconfirmed} messages from its first ` +
         `15 minutes at ${result.broker}, so they are not sent again. If SNS was slow to start and ` +
-        "any is missing, use spanmq replay with --subscription for those 15 minutes.",
+        `any is missing, use spanmq replay with --subscription ${describeReplayPeriod(count)}.`,
     );
   const warning = [result.warning, ...problems, ...repeats, ...skips].filter(Boolean).join("\n");
   return {
@@ -97,6 +97,12 @@ export function addSubscriptions(
     destinations: [...result.destinations, ...counts],
     ...(warning && { warning }),
   };
+}
+
+function describeReplayPeriod({ unconfirmedPeriod: period }: RecoveryCount): string {
+  if (!period) return "for those 15 minutes";
+  const [since, until] = [period.since, period.until].map((at) => new Date(at).toISOString());
+  return `and --since ${since} --until ${until}`;
 }
 
 /** A standby of 0.3 recovers no subscription, and does not say so. */

@@ -86,6 +86,8 @@ export interface JobCount {
   readonly possibleRepeats?: number;
   /** The messages left out because SNS should have delivered them to a new subscription. */
   readonly unconfirmed?: number;
+  /** A replay of this period includes all `unconfirmed` messages. */
+  readonly unconfirmedPeriod?: { readonly since: number; readonly until: number };
   /** When the oldest message was copied. */
   readonly oldestAt?: number;
   /** False if no consumer has sent a receipt, so consumed messages look unconsumed. */

@@ -236,12 +236,17 @@ describe("a finished job", () => {
   });
 
   test("says how to get the messages that a slow SNS may have missed", async () => {
-    const subscriptions = [{ ...count, subscription: "app:audit", unconfirmed: 2 }];
+    const [since, until] = ["2026-03-01T09:00:00.250Z", "2026-03-01T09:08:00.500Z"] as const;
+    const unconfirmedPeriod = { since: Date.parse(since), until: Date.parse(until) };
+    const subscriptions = [
+      { ...count, subscription: "app:audit", unconfirmed: 2, unconfirmedPeriod },
+    ];
     const { admin } = setUp({ outcome: { subscriptions } });
     const { warning } = await admin.promote({ from: "us", to: "eu" });
     expect(warning).toMatch(
       /app:audit\) should already have 2 messages.*replay with --subscription/,
     );
+    expect(warning).toContain(`--since ${since} --until ${until}`);
   });
 
   test("passes `sinceFor` to the standby, and refuses it without `since`", async () => {

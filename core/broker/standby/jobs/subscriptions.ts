@@ -233,15 +233,14 @@ function scanTopic(
         (stay) => isOpen(recovery, stay) && !hasConsumedSibling(recovery, stay, messages),
       );
       const matching = await selectMatching(job, recovery, candidates, messages);
-      const unconfirmed = countState(matching, "unconfirmed");
-      if (unconfirmed > 0) addCount(job, recovery, { unconfirmed });
+      countUnconfirmed(job, recovery, matching);
       const lacking = keepFirstSends(
         matching.filter(([{ state }]) => state === "missing" || state === "unknown"),
       );
       if (lacking.length === 0) continue;
       const copies = lacking.filter(([{ at }]) => at >= startTime);
       const skipped = lacking.length - copies.length;
-      const possibleRepeats = countState(copies, "unknown");
+      const possibleRepeats = copies.filter(([{ state }]) => state === "unknown").length;
       const hasReceipts = lacking.every(([stay]) => wouldHaveReceipt(recovery, index, stay));
       addCount(job, recovery, {
         total: copies.length,
@@ -322,8 +321,14 @@ async function selectMatching(
   return copies.flat();
 }
 
-function countState(copies: readonly Copy[], state: DeliveryState): number {
-  return copies.filter(([stay]) => stay.state === state).length;
+function countUnconfirmed(job: PromoteJob, recovery: Recovery, copies: readonly Copy[]): void {
+  const times = copies
+    .filter(([{ state }]) => state === "unconfirmed")
+    .map(([{ name }]) => getStayTimestamp(name));
+  if (times.length === 0) return;
+  // A replay selects by timestamp, and its period must end after it starts.
+  const unconfirmedPeriod = { since: Math.min(...times), until: Math.max(...times) + 1 };
+  addCount(job, recovery, { unconfirmed: times.length, unconfirmedPeriod });
 }
 
 /** A `sync` client copies each send of a `deduplicationId`, and a lost primary merges none. */

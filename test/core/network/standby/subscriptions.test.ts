@@ -233,6 +233,10 @@ describe("a promotion of durable subscriptions", () => {
 
       expect(subscriber.bodies()).toEqual(["doubtful", "certain"]);
       expect(job.subscriptions).toMatchObject([{ sent: 0, unconfirmed: 2 }]);
+
+      const period = job.subscriptions?.[0]?.unconfirmedPeriod;
+      await net.replay("us", "eu", prices, { subscription: durable, ...period });
+      expect(subscriber.bodies().slice(2).toSorted()).toEqual(["doubtful", "missed"]);
     },
   );
 
@@ -701,6 +705,21 @@ describe.each([prices, ticks])("a subscription to %s that SNS serves at the stan
     expect(subscriber.bodies()).toEqual(["crossed", "local"]);
   });
 
+  it("reports a period in which a replay finds one message that was copied late", async () => {
+    const { net } = await startBeforePolicy();
+    net.stall("us");
+    await net.publish(["m"], topic);
+    net.resume("us");
+    await net.run(minuteMs);
+    net.lose();
+
+    const period = (await net.promote("us", "eu")).subscriptions?.[0]?.unconfirmedPeriod;
+    const replay = await net.replay("us", "eu", topic, { subscription: durable, ...period });
+
+    expect(period?.since).toBeLessThan(Number(period?.until));
+    expect(replay.destinations).toMatchObject([{ sent: 1 }]);
+  });
+
   it("gets no repeat after control has verified it again", async () => {
     const { net, subscriber } = await startBeforePolicy();
     await net.run(20 * minuteMs);
@@ -715,6 +734,25 @@ describe.each([prices, ticks])("a subscription to %s that SNS serves at the stan
 
     expect(subscriber.bodies()).toEqual(["crossed"]);
     expect(job.subscriptions).toBeUndefined();
+  });
+
+  it("gets an in-transit message once after it has been created again", async () => {
+    const { net, subscriber: original, bystander } = await startBeforePolicy();
+    await original.close();
+    await net.connect("eu").unsubscribe(durable);
+    await net.run(2 * minuteMs);
+    const subscriber = await net.subscribe("eu", topic);
+    const producer = net.connect("us");
+    net.stall("us");
+    await producer.send(topic, "m", { deduplicationId: "d", groupId: "g" });
+
+    const job = await net.promote("us", "eu");
+    await net.run(10 * minuteMs);
+    net.resume("us");
+    await net.run(5 * minuteMs);
+
+    expect(job.subscriptions).toMatchObject([{ sent: 1 }]);
+    expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], ["m"]]);
   });
 
   it("gets a message that the old primary can still forward, as a possible repeat", async () => {
