@@ -67,7 +67,6 @@ export async function startWorld(plan: Plan) {
       const gateway = await createGateway(options);
       cleanups.push(gateway.close);
       const client = await connectJms(gateway.port);
-      client.connection.socket.setNoDelay(true);
       return { ...client, close: () => client.close().then(gateway.close) };
     },
 

@@ -88,7 +88,6 @@ async function connectToBothBrokers(): Promise<JmsClient[]> {
       const gateway = await createGateway({ ...location, port: 0, drainTimeoutMs: 0 });
       onTestFinished(gateway.close);
       const client = await connectJms(gateway.port, undefined, "rhea");
-      client.connection.socket.setNoDelay(true);
       return client;
     }),
   );

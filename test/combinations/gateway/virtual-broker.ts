@@ -67,10 +67,8 @@ export async function startBroker(onCall?: (call: Call) => void) {
     return {
       ...gateway,
       problems,
-      async connect(clientID?: string, user = options.users?.[0]) {
-        const client = await connectJms(gateway.port, clientID, "rhea", user);
-        client.connection.socket.setNoDelay(true);
-        return client;
+      connect(clientID?: string, user = options.users?.[0]) {
+        return connectJms(gateway.port, clientID, "rhea", user);
       },
       /** None of its further calls reaches AWS. */
       kill() {

@@ -33,7 +33,8 @@ export async function connectJms(
   product = "rhea",
   login?: { username: string; password: string },
 ) {
-  const connection = rhea.create_container().connect({
+  // Nagle's algorithm holds a frame for 40 ms, in which a virtual clock can pass the idle timeout.
+  const connection = rhea.create_container({ tcp_no_delay: true }).connect({
     host: "127.0.0.1",
     port,
     reconnect: false,
