@@ -194,6 +194,12 @@ export function createHarness(net: SimulatedNetwork, losesEvents = false) {
           ({ where: { own } }) =>
             net.cloud.queues.depth(own.queueArn(own.controlQueue))?.inFlight === 0,
         ),
+    /** Whether routing still avoids a running link. Its breaker outlasts the fault that opened it. */
+    hasOpenBreaker: (): boolean =>
+      net
+        .brokers()
+        .flatMap(({ stateStore }) => stateStore.all("link"))
+        .some(({ state, openedAt }) => state !== "stopped" && openedAt !== undefined),
     /** Whether a handover waits for a route that is not counted yet, or whose count fell lately. */
     hasHandoverProgress: (withinMs: number): boolean =>
       net

@@ -115,11 +115,12 @@ export async function runScenario(
   };
 }
 
-/** Advances time until demand matches the model, no message is stuck and control is idle. */
+/** Advances time until links work, demand matches the model, nothing is stuck and control is idle. */
 async function runUntilConverged(harness: Harness): Promise<boolean> {
   const predictions = getExpectations(harness.snapshot());
   for (let turn = 0; turn < convergenceMinutes; turn += 1) {
     await harness.run(minute);
+    if (harness.hasOpenBreaker()) continue;
     const isQuiet = harness.isIdle() && findStuck(harness.left(), predictions).length === 0;
     if (isQuiet && matchesModel(harness.found(), predictions)) return true;
   }

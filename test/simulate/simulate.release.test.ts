@@ -17,3 +17,7 @@ describe(`random scenarios on random networks, seed ${seed}`, () => {
 test("a handover whose count falls once takes longer than ten minutes, and then ends", async () => {
   expect((await simulateRuns(1, 793128)).broken).toEqual([]);
 });
+
+test("a stalled link takes its messages again once its breaker has closed", async () => {
+  expect((await simulateRuns(1, 59463)).broken).toEqual([]);
+});
