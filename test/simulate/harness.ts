@@ -194,7 +194,7 @@ export function createHarness(net: SimulatedNetwork, losesEvents = false) {
           ({ where: { own } }) =>
             net.cloud.queues.depth(own.queueArn(own.controlQueue))?.inFlight === 0,
         ),
-    /** Whether routing still avoids a running link. Its breaker outlasts the fault that opened it. */
+    /** Whether routing still avoids a running link. Its circuit breaker outlasts the fault that opened it. */
     hasOpenBreaker: (): boolean =>
       net
         .brokers()
