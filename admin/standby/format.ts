@@ -1,4 +1,5 @@
-import type { StandbyStatus } from "../types/standby.ts";
+import { describeCount } from "../../core/standby/job-counts.ts";
+import type { RecoveryCount, StandbyStatus } from "../types/standby.ts";
 
 export { formatNames } from "../../core/format-names.ts";
 
@@ -25,4 +26,11 @@ export function describeLastHeard(
   return at === undefined
     ? `It is not known when ${standby} last heard from ${primary}.`
     : `Broker ${standby} last heard from ${primary} at ${formatUtc(at)}.`;
+}
+
+export function describeWithheld(count: RecoveryCount, standby: string): string {
+  return (
+    `${describeCount(count)} may lack ${count.withheld} of its messages. The promotion withholds ` +
+    `them, because SNS may also deliver them at ${standby}. To send them, promote with --allow-repeats.`
+  );
 }

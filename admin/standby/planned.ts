@@ -74,7 +74,8 @@ export async function promotePlanned(
   const homeMove = await planHomeMove(pair, promotion);
   if (request.dryRun)
     return { ...describeProgress(promotion, initial, initial), ...(homeMove && { homeMove }) };
-  if (isFailback) await mergeSubscriptions(network, [target, source], request);
+  const merged = isFailback ? await mergeSubscriptions(network, [target, source], request) : [];
+  const { warning } = addSubscriptions(sumCounts(request.to, request.from, []), merged);
   if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
   const lowest = new Map(initial);
   let settledAt: number | undefined;
@@ -89,7 +90,11 @@ export async function promotePlanned(
       // New messages can raise a depth again, which must not turn the progress back.
       for (const [queue, messages] of lowest)
         lowest.set(queue, Math.min(messages, left.get(queue) ?? 0));
-      const progress = { ...describeProgress(promotion, initial, lowest), ...moving };
+      const progress = {
+        ...describeProgress(promotion, initial, lowest),
+        ...moving,
+        ...(warning && { warning }),
+      };
       if (waitingFor) return { progress, waitingFor };
       if (!isSettled) return { progress, waitingFor: settling, isSettling: true };
       const isZero = [...left.values()].every((messages) => messages === 0);

@@ -3,7 +3,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { isRunning, type JobRecord } from "../../core/standby/jobs.ts";
 import type { PromotionStatus, StandbyStatus } from "../types/standby.ts";
 import type { Problem, UnreachableBroker } from "../types/status.ts";
-import { describeLastHeard, formatNames } from "./format.ts";
+import { describeLastHeard, describeWithheld, formatNames } from "./format.ts";
 import { findReport, type StandbyReport } from "./status.ts";
 
 /** A running job writes its progress every few seconds, and a crashed step is retried sooner. */
@@ -18,6 +18,7 @@ export function findStandbyProblems(
   return [
     ...standbys.flatMap((each) => checkStandby(each, reports, unreachable)),
     ...listPromotions(standbys).map((each) => describePromotion(each, reports)),
+    ...listPromotions(standbys).flatMap((each) => checkWithheld(each, reports)),
     ...reports.flatMap(checkDemotion),
     ...reports.flatMap(({ config, jobs }) => jobs.flatMap((job) => checkJob(config, job, now))),
   ];
@@ -94,6 +95,27 @@ function describePromotion(
     message: `Broker ${to} has taken over the protected queues and subscriptions of ${from}. ${effect}`,
     command: acknowledged ? ["promote", "--end", "--from", from, "--to", to] : ["link", "list"],
   };
+}
+
+/** Each forced promotion counts all withheld messages again, so only the latest matters. */
+function checkWithheld(
+  { from, to, planned }: PromotionStatus,
+  reports: readonly StandbyReport[],
+): readonly Problem[] {
+  if (planned) return [];
+  const latest = findReport(reports, to)
+    ?.jobs.filter(({ request, state }) => request.from === from && state?.hasRouted)
+    .toSorted((a, b) => a.startedAt - b.startedAt)
+    .at(-1);
+  return (latest?.subscriptions ?? [])
+    .filter(({ withheld }) => withheld)
+    .map((count) => ({
+      kind: "standby",
+      broker: to,
+      severity: "warning",
+      message: describeWithheld(count, to),
+      command: ["promote", "--from", from, "--to", to, "--allow-repeats", "--dry-run"],
+    }));
 }
 
 function checkDemotion({ config: { broker }, stranded }: StandbyReport): readonly Problem[] {

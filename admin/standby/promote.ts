@@ -24,6 +24,7 @@ export async function promote(
   checkWaitOptions(request);
   const since = chooseSince(request);
   if (request.planned) {
+    if (request.allowRepeats) throw invalidArgument("use only one of allowRepeats and planned");
     const queues = await promotePlanned(network, request);
     const pair = await Promise.all([network.open(request.from), network.open(request.to)]);
     return addSubscriptions(queues, await moveSubscriptions(network, pair, request));
@@ -37,6 +38,7 @@ export async function promote(
     id: randomUUID(),
     from,
     ...(request.dryRun && { isDryRun: true }),
+    ...(request.allowRepeats && { allowRepeats: true }),
     ...(since !== undefined && { since }),
     ...(request.sinceFor !== undefined && {
       sinceFor: toDestinationKey(parseName(request.sinceFor)),

@@ -2,15 +2,17 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { SpanMqError, waitUntil } from "../../client/internal.ts";
 import { mapConcurrently } from "../../core/batches.ts";
 import { findSubscriptionBlockers } from "../../core/broker/control/clients/readiness.ts";
+import { getSubscriptionId } from "../../core/broker/control/subscriptions/diff.ts";
 import {
   createDeliveryTest,
   findOwnSubscription,
   type OwnSubscription,
 } from "../../core/broker/standby/jobs/own-subscriptions.ts";
-import { durableRows } from "../../core/broker/state/rows.ts";
+import { durableRows, subscriptionRows, viewRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
-import { toDestination } from "../../core/destination/destination.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { compileFilter } from "../../core/destination/filter.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { describeCount } from "../../core/standby/job-counts.ts";
 import { toConsumer, toDefinition } from "../../core/standby/subscriptions.ts";
@@ -20,6 +22,7 @@ import type { AdminNetwork } from "../shared/network.ts";
 import { countMessages } from "../shared/queues.ts";
 import { moveDurable } from "../subscriptions/move.ts";
 import type { PromoteRequest, RecoveryCount, RecoveryResult } from "../types/standby.ts";
+import { describeWithheld } from "./format.ts";
 import { checkWaitOptions, defaultTimeoutMs, type WaitOptions } from "./wait.ts";
 
 type Pair = readonly [source: AdminBroker, target: AdminBroker];
@@ -74,6 +77,9 @@ export function addSubscriptions(
   const problems = counts.flatMap((count) =>
     count.problem ? `${describeCount(count)} stays at ${result.from}: ${count.problem}` : [],
   );
+  const withheld = counts
+    .filter((count) => count.withheld)
+    .map((count) => describeWithheld(count, result.broker));
   const repeats = counts
     .filter(({ possibleRepeats }) => possibleRepeats)
     .map(
@@ -89,7 +95,9 @@ export function addSubscriptions(
         `15 minutes at ${result.broker}, so they are not sent again. If SNS was slow to start and ` +
         `any is missing, use spanmq replay with --subscription ${describeReplayPeriod(count)}.`,
     );
-  const warning = [result.warning, ...problems, ...repeats, ...skips].filter(Boolean).join("\n");
+  const warning = [result.warning, ...problems, ...withheld, ...repeats, ...skips]
+    .filter(Boolean)
+    .join("\n");
   return {
     ...result,
     total: counts.reduce((sum, { total }) => sum + total, result.total),
@@ -191,6 +199,12 @@ async function moveOne(
   if (candidate.problem) return { ...zero, problem: candidate.problem };
   if (!canRecoverSubscriptions(target))
     return { ...zero, problem: `deploy ${target.config.broker} with this version of SpanMQ` };
+  if (await couldRepeat(target, candidate)) {
+    const problem =
+      `${target.config.broker} has it too, and no record of its deliveries, so a move could repeat ` +
+      "messages. Keep both, or accept the repeats with spanmq durable move";
+    return { ...zero, problem };
+  }
   if (options.dryRun) {
     const endpoint = source.addresses.queueOf({ to: "own-queue", queue });
     return { ...zero, total: await countMessages(source, [endpoint]) };
@@ -201,6 +215,24 @@ async function moveOne(
     checkWaitOptions(options);
     return { ...zero, problem: describeFailure(error) };
   }
+}
+
+/** Whether the target already has the subscription, and gets any of its topics straight from SNS. */
+async function couldRepeat(
+  { stateStore, config }: AdminBroker,
+  candidate: Candidate,
+): Promise<boolean> {
+  const own = await findOwnSubscription(stateStore, config, candidate.durable);
+  // A move that has begun must finish, because its source no longer collects.
+  if (candidate.isEnding || own?.queue !== candidate.queue) return false;
+  const id = getSubscriptionId({ to: "own-queue", queue: own.queue });
+  const topics = (await viewRows(stateStore).list())
+    .map(({ value }) => value.destination)
+    .filter(compileFilter(toDestination(own.destination)));
+  const rows = await mapConcurrently(topics, 8, (topic) =>
+    subscriptionRows(stateStore, toDestinationKey(topic)).read(id),
+  );
+  return rows.some((row) => row && !row.value.isRecorded);
 }
 
 /** The target collects before the source stops, and then skips the messages that both have had. */

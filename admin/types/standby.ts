@@ -29,6 +29,8 @@ export interface PromoteRequest extends BrokerPair, WaitOptions<RecoveryResult> 
   readonly sinceFor?: string | undefined;
   /** For those consumers: recover every message that has no receipt. */
   readonly all?: boolean | undefined;
+  /** Also sends the messages that a forced promotion would report as `withheld`. */
+  readonly allowRepeats?: boolean | undefined;
 }
 
 export interface ReplayRequest extends WaitOptions<RecoveryResult> {
@@ -103,6 +105,8 @@ export interface RecoveryCount {
   readonly skipped: number;
   /** The part of `skipped` that `since` left out. */
   readonly beforeSince?: number;
+  /** The messages that need `allowRepeats`, because SNS may also deliver them. Not in `total`. */
+  readonly withheld?: number;
   /** The part of `total` that a subscription may have had from SNS already. */
   readonly possibleRepeats?: number;
   /** The messages left out because SNS should have delivered them to a new subscription. */

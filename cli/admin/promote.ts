@@ -25,6 +25,7 @@ interface PromoteFlags extends RecoveryFlags {
   readonly since?: number;
   readonly sinceFor?: string;
   readonly all?: boolean;
+  readonly allowRepeats?: boolean;
 }
 
 const probeTimeoutMs = 5_000;
@@ -67,20 +68,26 @@ export function addPromoteCommand(program: Command): void {
     )
     .option("--since-for <destinations>", "apply --since only to these: a name, a pattern or a,b")
     .addOption(exclusive("--all", "for plain consumers: every retained message"))
+    .addOption(
+      new Option(
+        "--allow-repeats",
+        "also send messages that a subscription may get twice",
+      ).conflicts(["planned", "end"]),
+    )
     .action(runPromote);
   addRecoveryOptions(command);
   addAdminOptions(command, help);
 }
 
 async function runPromote(flags: PromoteFlags): Promise<void> {
-  const { from, to, planned, since, sinceFor, all } = flags;
+  const { from, to, planned, since, sinceFor, all, allowRepeats } = flags;
   if (sinceFor !== undefined && since === undefined)
     throw new CliError("--since-for needs --since.", exitCodes.usage);
   // Without a network file, the standby is the way into the network.
   const entry = (await loadSelectedNetwork(flags)) ? flags : { ...flags, broker: to };
   const admin = await openAdmin(entry);
   if (flags.end) return runEnd(admin, flags);
-  const request = { from, to, planned, since, sinceFor, all };
+  const request = { from, to, planned, since, sinceFor, all, allowRepeats };
   const isRunning = planned ? Promise.resolve(false) : probeBroker(admin, from);
   const question = `Broker ${from} seems to be running. Did you mean --planned, which repeats no message?`;
   const isCounted = flags.dryRun || !flags.yes;
@@ -172,7 +179,7 @@ function summarize(result: RecoveryResult, { from, to, planned }: PromoteFlags):
     ? ` The home of ${result.homeMove.queues.join(", ")} is now ${to}.`
     : "";
   if (planned) return `Moved about ${messages}.${homes}`;
-  return sent > 0
+  return sent > 0 || result.destinations.some(({ withheld }) => withheld)
     ? `Recovered ${messages}.`
     : `Broker ${to} has taken over. No messages were left, or an earlier run has recovered them.`;
 }

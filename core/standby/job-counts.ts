@@ -52,6 +52,7 @@ export function addSubscriptionCount(counts: readonly JobCount[], count: JobCoun
     "failed",
     "skipped",
     "beforeSince",
+    "withheld",
     "possibleRepeats",
     "unconfirmed",
   ] as const)

@@ -82,6 +82,8 @@ export interface JobCount {
   readonly skipped: number;
   /** The part of `skipped` that `since` left out. Set whenever `since` is a time. */
   readonly beforeSince?: number;
+  /** The messages that need `allowRepeats`, because SNS may also deliver them. Not in `total`. */
+  readonly withheld?: number;
   /** The part of `total` that a subscription may have had from SNS already. */
   readonly possibleRepeats?: number;
   /** The messages left out because SNS should have delivered them to a new subscription. */

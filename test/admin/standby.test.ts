@@ -10,15 +10,23 @@ import { printAdvice } from "../../cli/admin/promote.ts";
 import { describeProgress, printCounts, printResult } from "../../cli/admin/recovery.ts";
 import { parseTime } from "../../cli/arguments.ts";
 import { storeScheduled } from "../../core/broker/schedule/store.ts";
-import { helloRows, jobRows, journalRows, viewRows } from "../../core/broker/state/rows.ts";
+import {
+  durableRows,
+  helloRows,
+  jobRows,
+  journalRows,
+  subscriptionRows,
+  viewRows,
+} from "../../core/broker/state/rows.ts";
 import { describeCoverageGaps, withCoverageGaps } from "../../core/config/coverage.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
 import { toDestination } from "../../core/destination/destination.ts";
-import { brokerId } from "../../core/ids.ts";
+import { brokerId, connectionId } from "../../core/ids.ts";
 import type { Promotion } from "../../core/link/promotion.ts";
 import type { Hello } from "../../core/message/hello.ts";
+import { getSubscriptionQueue } from "../../core/presence/durable.ts";
 import type { DestinationView } from "../../core/routing/view.ts";
 import type { JobRecord, JobRequest } from "../../core/standby/jobs.ts";
 import { readNetwork } from "../../infra/config/read-network.ts";
@@ -235,6 +243,22 @@ describe("a finished job", () => {
     expect(warning).toContain("app:audit) may get 2 of its messages twice, because SNS");
   });
 
+  test("reports withheld messages, also in status, until a promotion sends them", async () => {
+    const subscriptions = [{ ...count, subscription: "app:audit", withheld: 2 }];
+    const outcome = { subscriptions, state: { hasRouted: true } } as const;
+    const { admin, jobs } = setUp({ outcome, promotion: forced });
+    const readStatus = async () => (await admin.status()).problems.map(({ message }) => message);
+
+    const { warning } = await admin.promote({ from: "us", to: "eu" });
+    expect(warning).toMatch(/app:audit\) may lack 2 of its messages.*--allow-repeats/);
+    expect(await readStatus()).toContain(warning);
+
+    Object.assign(outcome, { subscriptions: [], startedAt: 2 });
+    await admin.promote({ from: "us", to: "eu", allowRepeats: true });
+    expect(jobs[1]).toMatchObject({ allowRepeats: true });
+    expect(await readStatus()).not.toContain(warning);
+  });
+
   test("says how to get the messages that a slow SNS may have missed", async () => {
     const [since, until] = ["2026-03-01T09:00:00.250Z", "2026-03-01T09:08:00.500Z"] as const;
     const unconfirmedPeriod = { since: Date.parse(since), until: Date.parse(until) };
@@ -355,6 +379,60 @@ describe("endPromotion", () => {
     await admin.endPromotion(pair);
     expect(decisions[0]).toMatchObject({ ...pair, isEnded: true });
     expect((await admin.status()).standbys[0]?.promotion).toBeUndefined();
+  });
+});
+
+describe.each(["topic://prices", "topic://>"])("a subscription to %s at both brokers", (name) => {
+  const prices = "topic://prices" as DestinationKey;
+  const pair = { from: "us", to: "eu" };
+  const promotion = { ...forced, acknowledgedAt: 6 };
+  const refusal = "app:audit) stays at us: eu has it too, and no record of its deliveries";
+
+  async function subscribeAtBoth(scene: Scene, rowAtEu = {}) {
+    const eu = { region, topics: ["prices"] };
+    const us = { ...eu, destinationPolicies: [{ destination: prices, standby: { broker: "eu" } }] };
+    const brokers = setUp({ ...scene, input: { ...oneWay, brokers: { us, eu } } });
+    const durable = { clientID: "app", subscriptionName: "audit" };
+    const consumer = { id: "c1", destination: name, priority: 0, durable };
+    const stored = { consumer, takenBy: connectionId("gone"), madeAt: 1 };
+    const view = { destination: toDestination(prices), candidates: [] };
+    const id = `own|${getSubscriptionQueue(consumer)}`;
+    for (const [{ stateStore, record }, row] of [
+      [brokers.us, {}],
+      [brokers.eu, rowAtEu],
+    ] as const) {
+      Object.assign(record, { features: ["subscriptionRecovery"] });
+      await durableRows(stateStore).write("app.audit", stored, undefined);
+      await viewRows(stateStore).write(prices, view as never, undefined);
+      await subscriptionRows(stateStore, prices).write(id, row as never, undefined);
+    }
+    return brokers.admin;
+  }
+
+  test.for([true, false])("is not moved without records (dry run: %s)", async (dryRun) => {
+    const admin = await subscribeAtBoth({});
+    expect((await admin.promote({ ...pair, planned: true, dryRun })).warning).toContain(refusal);
+  });
+
+  test("can be moved if the target records its deliveries", async () => {
+    const admin = await subscribeAtBoth({}, { isRecorded: true });
+    const result = await admin.promote({ ...pair, planned: true, dryRun: true });
+    expect(result.destinations).toMatchObject([{ subscription: "app:audit" }]);
+    expect(result.warning).toBeUndefined();
+  });
+
+  test("is not merged without records at the end of a promotion", async () => {
+    const admin = await subscribeAtBoth({ promotion });
+    const onProgress = vi.fn();
+    await admin.endPromotion({ ...pair, onProgress });
+    expect(onProgress.mock.calls[0]?.[0].warning).toContain(refusal);
+  });
+
+  test("stays at both brokers in a failback, which reports both", async () => {
+    const admin = await subscribeAtBoth({ promotion });
+    const { warning } = await admin.promote({ from: "eu", to: "us", planned: true });
+    expect(warning).toContain(refusal);
+    expect(warning).toContain("stays at eu: us has it too");
   });
 });
 

@@ -17,10 +17,11 @@ interface PromoteOptions {
   readonly id?: string;
   readonly since?: number | "all";
   readonly sinceFor?: string;
+  readonly allowRepeats?: boolean;
   readonly isDryRun?: boolean;
 }
 
-interface ReplayOptions extends Omit<PromoteOptions, "since" | "sinceFor"> {
+interface ReplayOptions extends Omit<PromoteOptions, "since" | "sinceFor" | "allowRepeats"> {
   readonly since?: number;
   readonly until?: number;
   readonly selector?: string;

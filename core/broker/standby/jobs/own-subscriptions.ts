@@ -99,9 +99,8 @@ export function createDeliveryTest(
     if (message.brokerPath[0] === self)
       return heldAt < madeAt ? "missing" : getState(Math.min(message.timestamp, heldAt));
     const arrival = await readClaim(getArrivalKey(message, "inbound", message.destination));
-    if (!arrival) return heldAt < readyAt ? "missing" : "unknown";
-    if (arrival.claimedAt < madeAt) return "missing";
-    return (await isSettled(arrival)) ? getState(arrival.claimedAt) : "unknown";
+    if (!arrival || !(await isSettled(arrival))) return "unknown";
+    return arrival.claimedAt < madeAt ? "missing" : getState(arrival.claimedAt);
   };
 }
 

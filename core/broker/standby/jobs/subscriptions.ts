@@ -238,14 +238,19 @@ function scanTopic(
         matching.filter(([{ state }]) => state === "missing" || state === "unknown"),
       );
       if (lacking.length === 0) continue;
-      const copies = lacking.filter(([{ at }]) => at >= startTime);
-      const skipped = lacking.length - copies.length;
+      const recent = lacking.filter(([{ at }]) => at >= startTime);
+      const copies = recent.filter(
+        ([{ state }]) => state === "missing" || mayRepeat(job, recovery),
+      );
+      const skipped = lacking.length - recent.length;
+      const withheld = recent.length - copies.length;
       const possibleRepeats = copies.filter(([{ state }]) => state === "unknown").length;
       const hasReceipts = lacking.every(([stay]) => wouldHaveReceipt(recovery, index, stay));
       addCount(job, recovery, {
         total: copies.length,
         skipped,
         hasReceipts,
+        ...(withheld > 0 && { withheld }),
         ...(possibleRepeats > 0 && { possibleRepeats }),
         ...(typeof request.since === "number" && { beforeSince: skipped }),
         ...(copies.length > 0 && { oldestAt: Math.min(...copies.map(([{ at }]) => at)) }),
@@ -271,6 +276,11 @@ function scanTopic(
     },
     visit,
   });
+}
+
+/** A subscription that existed before the promotion gets no repeats, unless the operator agrees. */
+function mayRepeat({ request, record }: PromoteJob, { own }: Recovery): boolean {
+  return request.allowRepeats === true || !own || own.madeAt >= record.startedAt;
 }
 
 function isOpen({ madeAt, tag }: Recovery, stay: TopicStay): boolean {

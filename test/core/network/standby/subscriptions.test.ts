@@ -70,6 +70,11 @@ async function start(input = network(), subscriptionLagMs = 0) {
       net.cut("us");
       net.stall("us");
     },
+    async restore() {
+      net.heal("us");
+      net.resume("us");
+      await net.run(10 * minuteMs);
+    },
   };
 }
 
@@ -403,9 +408,7 @@ describe("a promotion of durable subscriptions", () => {
     const received = await net.visit("eu", topic);
     if (topic === ticks) expect(received).toEqual(expected);
     else expect(received.toSorted()).toEqual(expected.toSorted());
-    net.heal("us");
-    net.resume("us");
-    await net.run(10 * minuteMs);
+    await net.restore();
     expect(await net.visit("eu", topic)).toEqual([]);
   });
 
@@ -439,9 +442,7 @@ describe("a promotion of durable subscriptions", () => {
     await net.promote("us", "eu");
 
     expect(subscriber.bodies()).toEqual(["deduplicated", "unrouted"]);
-    net.heal("us");
-    net.resume("us");
-    await net.run(10 * minuteMs);
+    await net.restore();
     expect(subscriber.bodies()).toEqual(["deduplicated", "unrouted"]);
   });
 
@@ -755,16 +756,74 @@ describe.each([prices, ticks])("a subscription to %s that SNS serves at the stan
     expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], ["m"]]);
   });
 
-  it("gets a message that the old primary can still forward, as a possible repeat", async () => {
-    const { net, subscriber, bystander } = await startBeforePolicy();
+  async function loseWithMessageInTransit() {
+    const scene = await startBeforePolicy();
+    const producer = scene.net.connect("us");
+    scene.net.stall("us");
+    await producer.send(topic, "m", { deduplicationId: "d", groupId: "g" });
+    scene.net.lose();
+    return scene;
+  }
+
+  it("gets an in-transit message once, when the old primary returns", async () => {
+    const { net, subscriber, bystander } = await loseWithMessageInTransit();
+
+    const dryRun = await net.promote("us", "eu", { isDryRun: true });
+    const job = await net.promote("us", "eu");
+    await net.run(10 * minuteMs);
+    await net.restore();
+
+    expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], ["m"]]);
+    for (const { subscriptions } of [dryRun, job])
+      expect(subscriptions).toMatchObject([{ total: 0, sent: 0, withheld: 1 }]);
+  });
+
+  it("gets a withheld message from the first promotion that allows repeats", async () => {
+    const { net, subscriber, bystander } = await loseWithMessageInTransit();
+    await net.promote("us", "eu");
+
+    const job = await net.promote("us", "eu", { allowRepeats: true });
+
+    expect(job.subscriptions).toMatchObject([{ sent: 1, possibleRepeats: 1 }]);
+    for (const allowRepeats of [true, false])
+      expect((await net.promote("us", "eu", { allowRepeats })).subscriptions).toBeUndefined();
+    expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], []]);
+  });
+});
+
+describe("a subscription beyond a topic's first 100 at the standby", () => {
+  async function loseWithFullTopic() {
+    const net = await start(network({}, {}, "sync"));
+    const crowd = net.connect("eu");
+    for (const subscriptionName of bodies("s", 100))
+      await crowd.consume(prices, { durable: { clientID: "crowd", subscriptionName } });
+    await net.visit("us");
+    await net.publish(["crossed"]);
     const producer = net.connect("us");
     net.stall("us");
-    await producer.send(topic, "m", { deduplicationId: "d", groupId: "g" });
+    await producer.send(prices, "in transit", { deduplicationId: "d" });
     net.lose();
+    await net.run(1_000);
+    return net;
+  }
+
+  it("gets no repeat if its subscriber arrived before the promotion", async () => {
+    const net = await loseWithFullTopic();
+    const subscriber = await net.subscribe("eu");
+
+    const job = await net.promote("us", "eu");
+    await net.restore();
+
+    expect(subscriber.bodies()).toEqual(["crossed", "in transit"]);
+    expect(job.subscriptions).toMatchObject([{ sent: 1, withheld: 1 }]);
+  });
+
+  it("gets its whole backlog if the promotion creates it", async () => {
+    const net = await loseWithFullTopic();
 
     const job = await net.promote("us", "eu");
 
-    expect([subscriber.bodies(), bystander.bodies()]).toEqual([["m"], []]);
-    expect(job.subscriptions).toMatchObject([{ sent: 1, possibleRepeats: 1 }]);
+    expect((await net.visit("eu")).toSorted()).toEqual(["crossed", "in transit"]);
+    expect(job.subscriptions).toMatchObject([{ sent: 2, possibleRepeats: 1 }]);
   });
 });
