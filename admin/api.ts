@@ -121,7 +121,8 @@ export interface Admin {
    * @throws SpanMqError `RECOVERY_REFUSED`
    */
   endPromotion(
-    request: BrokerPair & Pick<PromoteRequest, "timeoutMs" | "signal" | "onProgress">,
+    request: BrokerPair &
+      Pick<PromoteRequest, "allowRepeats" | "timeoutMs" | "signal" | "onProgress">,
   ): Promise<void>;
   /** Delivers the messages that a standby has retained again, consumed or not. */
   replay(request: ReplayRequest): Promise<RecoveryResult>;

@@ -30,7 +30,8 @@ export function describeLastHeard(
 
 export function describeWithheld(count: RecoveryCount, standby: string): string {
   return (
-    `${describeCount(count)} may lack ${count.withheld} of its messages. The promotion withholds ` +
-    `them, because SNS may also deliver them at ${standby}. To send them, promote with --allow-repeats.`
+    `${describeCount(count)} may lack ${count.withheld} of its messages. They are withheld because ` +
+    `they could arrive twice at ${standby}, and some may never arrive otherwise. ` +
+    "To send them, run the same promotion with --allow-repeats."
   );
 }

@@ -35,7 +35,7 @@ import { cancelWaitingJobs, stopReplays } from "./cancel.ts";
 import { formatNames } from "./format.ts";
 import { findRunningDecision, planHomeMove, readHomeMove } from "./home-move.ts";
 import { sumCounts } from "./job.ts";
-import { addSubscriptions, mergeSubscriptions } from "./subscriptions.ts";
+import { addSubscriptions, mergeSubscriptions, moveSubscriptions } from "./subscriptions.ts";
 import {
   checkWaitOptions,
   defaultTimeoutMs,
@@ -72,11 +72,31 @@ export async function promotePlanned(
   const isFailback = current && isForced(current) && current.from === promotion.to;
   if (isFailback) await requireMovedBacklog(target, current, request);
   const homeMove = await planHomeMove(pair, promotion);
-  if (request.dryRun)
-    return { ...describeProgress(promotion, initial, initial), ...(homeMove && { homeMove }) };
   const merged = isFailback ? await mergeSubscriptions(network, [target, source], request) : [];
   const { warning } = addSubscriptions(sumCounts(request.to, request.from, []), merged);
-  if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
+  if (promotion === wanted && !request.dryRun)
+    await sendOperatorEvent(target, { event: "promotion", promotion });
+  const queues = request.dryRun
+    ? { ...describeProgress(promotion, initial, initial), ...(homeMove && { homeMove }) }
+    : await waitForQueues(network, { source, promotion, initial, homeMove }, request);
+  const updated = await Promise.all([network.open(request.from), network.open(request.to)]);
+  const subscriptions = await moveSubscriptions(network, updated, request, merged);
+  return addSubscriptions({ ...queues, ...(warning && { warning }) }, subscriptions);
+}
+
+interface QueueMove {
+  readonly source: AdminBroker;
+  readonly promotion: Promotion;
+  /** The depth of each queue before the move. */
+  readonly initial: Backlogs;
+  readonly homeMove: HomeMoveProgress | undefined;
+}
+
+function waitForQueues(
+  network: AdminNetwork,
+  { source, promotion, initial, homeMove }: QueueMove,
+  request: WaitOptions,
+): Promise<RecoveryResult> {
   const lowest = new Map(initial);
   let settledAt: number | undefined;
   let emptiness: Emptiness = getSettleMs(source) === 0 ? "zero-once" : "busy";
@@ -90,11 +110,7 @@ export async function promotePlanned(
       // New messages can raise a depth again, which must not turn the progress back.
       for (const [queue, messages] of lowest)
         lowest.set(queue, Math.min(messages, left.get(queue) ?? 0));
-      const progress = {
-        ...describeProgress(promotion, initial, lowest),
-        ...moving,
-        ...(warning && { warning }),
-      };
+      const progress = { ...describeProgress(promotion, initial, lowest), ...moving };
       if (waitingFor) return { progress, waitingFor };
       if (!isSettled) return { progress, waitingFor: settling, isSettling: true };
       const isZero = [...left.values()].every((messages) => messages === 0);
@@ -113,7 +129,7 @@ export async function promotePlanned(
  */
 export async function endPromotion(
   network: AdminNetwork,
-  request: BrokerPair & WaitOptions,
+  request: BrokerPair & WaitOptions & Pick<PromoteRequest, "allowRepeats">,
 ): Promise<void> {
   requireOptions("endPromotion", request);
   checkWaitOptions(request);
@@ -145,7 +161,9 @@ export async function endPromotion(
   }
   if (isForced(current)) await requireMovedBacklog(source, current, request);
   const homeMove = await planHomeMove(pair, promotion);
-  const merged = isForced(current) ? await mergeSubscriptions(network, pair, request) : [];
+  // A second call can merge the subscriptions that the first one refused.
+  const shouldMerge = isForced(current) || (current.isEnded && request.allowRepeats);
+  const merged = shouldMerge ? await mergeSubscriptions(network, pair, request) : [];
   if (merged.length > 0) request.onProgress?.(addSubscriptions(sumCounts(from, to, []), merged));
   if (promotion === wanted) await sendOperatorEvent(target, { event: "promotion", promotion });
   await waitForRecovery(

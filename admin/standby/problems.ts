@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { isRunning, type JobRecord } from "../../core/standby/jobs.ts";
+import type { TimeLimit } from "../../core/standby/selection.ts";
 import type { PromotionStatus, StandbyStatus } from "../types/standby.ts";
 import type { Problem, UnreachableBroker } from "../types/status.ts";
 import { describeLastHeard, describeWithheld, formatNames } from "./format.ts";
@@ -103,19 +104,28 @@ function checkWithheld(
   reports: readonly StandbyReport[],
 ): readonly Problem[] {
   if (planned) return [];
-  const latest = findReport(reports, to)
-    ?.jobs.filter(({ request, state }) => request.from === from && state?.hasRouted)
+  const latest = (findReport(reports, to)?.jobs ?? [])
+    .filter(({ request }) => request.from === from)
+    .filter(({ phase, state }) => phase === "done" && state?.hasRouted && !state.isStopped)
     .toSorted((a, b) => a.startedAt - b.startedAt)
     .at(-1);
-  return (latest?.subscriptions ?? [])
+  if (!latest?.subscriptions) return [];
+  const limits = toLimitFlags(latest.request);
+  return latest.subscriptions
     .filter(({ withheld }) => withheld)
     .map((count) => ({
       kind: "standby",
       broker: to,
       severity: "warning",
       message: describeWithheld(count, to),
-      command: ["promote", "--from", from, "--to", to, "--allow-repeats", "--dry-run"],
+      command: ["promote", "--from", from, "--to", to, ...limits, "--allow-repeats"],
     }));
+}
+
+function toLimitFlags({ since, sinceFor }: TimeLimit): readonly string[] {
+  if (since === undefined) return [];
+  if (since === "all") return ["--all"];
+  return ["--since", new Date(since).toISOString(), ...(sinceFor ? ["--since-for", sinceFor] : [])];
 }
 
 function checkDemotion({ config: { broker }, stranded }: StandbyReport): readonly Problem[] {

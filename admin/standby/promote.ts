@@ -12,7 +12,7 @@ import { runJob } from "./job.ts";
 import { promotePlanned } from "./planned.ts";
 import { reportSince } from "./since.ts";
 import { getStoredGaps } from "./status.ts";
-import { addSubscriptions, listUnrecoverable, moveSubscriptions } from "./subscriptions.ts";
+import { addSubscriptions, listUnrecoverable } from "./subscriptions.ts";
 import { checkWaitOptions, toTime } from "./wait.ts";
 
 /** Unless the promotion is planned, this calls only the region of `to`. */
@@ -23,12 +23,7 @@ export async function promote(
   requireOptions("promote", request);
   checkWaitOptions(request);
   const since = chooseSince(request);
-  if (request.planned) {
-    if (request.allowRepeats) throw invalidArgument("use only one of allowRepeats and planned");
-    const queues = await promotePlanned(network, request);
-    const pair = await Promise.all([network.open(request.from), network.open(request.to)]);
-    return addSubscriptions(queues, await moveSubscriptions(network, pair, request));
-  }
+  if (request.planned) return promotePlanned(network, request);
   const standby = await network.open(request.to);
   const from = brokerId(request.from);
   if (!listPrimariesOf(standby.config, standby.config.broker).includes(from))

@@ -27,6 +27,8 @@ import { checkWaitOptions, defaultTimeoutMs, type WaitOptions } from "./wait.ts"
 
 type Pair = readonly [source: AdminBroker, target: AdminBroker];
 
+type MoveOptions = Pick<PromoteRequest, "dryRun" | "allowRepeats"> & WaitOptions;
+
 interface Candidate extends OwnSubscription {
   /** Why it cannot leave its broker. */
   readonly problem?: string;
@@ -37,15 +39,22 @@ const concurrentMoves = 20;
 /**
  * Moves the durable subscriptions that a planned promotion covers, with their messages. One that
  * cannot move stays whole, or continues its move on the next call.
+ *
+ * @param merged The subscriptions that a failback has merged into the source first.
  */
 export async function moveSubscriptions(
   network: AdminNetwork,
   pair: Pair,
-  request: Pick<PromoteRequest, "dryRun"> & WaitOptions,
+  request: MoveOptions,
+  merged: readonly RecoveryCount[],
 ): Promise<RecoveryCount[]> {
-  return mapConcurrently(await listCandidates(pair), concurrentMoves, (candidate) =>
-    moveOne(network, pair, candidate, request),
-  );
+  return mapConcurrently(await listCandidates(pair), concurrentMoves, (candidate) => {
+    const name = formatSubscriptionName(candidate.durable);
+    // A dry run has not removed the target's side, which must not count as a reason to refuse.
+    const isMerged = merged.some(({ subscription, problem }) => subscription === name && !problem);
+    const allowRepeats = request.allowRepeats || (request.dryRun && isMerged);
+    return moveOne(network, pair, candidate, { ...request, allowRepeats });
+  });
 }
 
 /**
@@ -55,7 +64,7 @@ export async function moveSubscriptions(
 export async function mergeSubscriptions(
   network: AdminNetwork,
   pair: Pair,
-  options: WaitOptions,
+  options: MoveOptions,
 ): Promise<RecoveryCount[]> {
   const { stateStore, config } = pair[1];
   const counts = await mapConcurrently(
@@ -190,7 +199,7 @@ async function moveOne(
   network: AdminNetwork,
   pair: Pair,
   candidate: Candidate,
-  options: Pick<PromoteRequest, "dryRun"> & WaitOptions,
+  options: MoveOptions,
 ): Promise<RecoveryCount> {
   const [source, target] = pair;
   const { destination, durable, queue } = candidate;
@@ -199,10 +208,10 @@ async function moveOne(
   if (candidate.problem) return { ...zero, problem: candidate.problem };
   if (!canRecoverSubscriptions(target))
     return { ...zero, problem: `deploy ${target.config.broker} with this version of SpanMQ` };
-  if (await couldRepeat(target, candidate)) {
+  if (!options.allowRepeats && (await lacksDeliveryRecords(target, candidate))) {
     const problem =
       `${target.config.broker} has it too, and no record of its deliveries, so a move could repeat ` +
-      "messages. Keep both, or accept the repeats with spanmq durable move";
+      "messages. To move it anyway, add --allow-repeats";
     return { ...zero, problem };
   }
   if (options.dryRun) {
@@ -217,8 +226,8 @@ async function moveOne(
   }
 }
 
-/** Whether the target already has the subscription, and gets any of its topics straight from SNS. */
-async function couldRepeat(
+/** Whether the target already has the subscription, and does not record all deliveries to it. */
+async function lacksDeliveryRecords(
   { stateStore, config }: AdminBroker,
   candidate: Candidate,
 ): Promise<boolean> {

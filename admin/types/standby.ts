@@ -29,7 +29,7 @@ export interface PromoteRequest extends BrokerPair, WaitOptions<RecoveryResult> 
   readonly sinceFor?: string | undefined;
   /** For those consumers: recover every message that has no receipt. */
   readonly all?: boolean | undefined;
-  /** Also sends the messages that a forced promotion would report as `withheld`. */
+  /** Also recovers or moves the messages that an existing subscription may get twice. */
   readonly allowRepeats?: boolean | undefined;
 }
 

@@ -68,12 +68,7 @@ export function addPromoteCommand(program: Command): void {
     )
     .option("--since-for <destinations>", "apply --since only to these: a name, a pattern or a,b")
     .addOption(exclusive("--all", "for plain consumers: every retained message"))
-    .addOption(
-      new Option(
-        "--allow-repeats",
-        "also send messages that a subscription may get twice",
-      ).conflicts(["planned", "end"]),
-    )
+    .option("--allow-repeats", "also send the messages that a subscription may get twice")
     .action(runPromote);
   addRecoveryOptions(command);
   addAdminOptions(command, help);
@@ -198,11 +193,12 @@ function withMergeNotice(
 }
 
 async function runEnd(admin: Admin, flags: PromoteFlags): Promise<void> {
-  const { from, to } = flags;
+  const { from, to, allowRepeats } = flags;
   await runRecovery(flags, ({ timeoutMs, onProgress }) =>
     admin.endPromotion({
       from,
       to,
+      allowRepeats,
       timeoutMs,
       onProgress: withMergeNotice(withHomeMoveNotice(onProgress)),
     }),

@@ -259,6 +259,21 @@ describe("a finished job", () => {
     expect(await readStatus()).not.toContain(warning);
   });
 
+  test.for([
+    [{ all: true }, "--all"],
+    [
+      { since: Date.UTC(2026, 2, 1), sinceFor: "a" },
+      "--since 2026-03-01T00:00:00.000Z --since-for queue://a",
+    ],
+  ] as const)("keeps %j in the command that sends withheld messages", async ([limits, flags]) => {
+    const subscriptions = [{ ...count, subscription: "app:audit", withheld: 2 }];
+    const outcome = { subscriptions, state: { hasRouted: true } } as const;
+    const { admin } = setUp({ outcome, promotion: forced });
+    await admin.promote({ from: "us", to: "eu", ...limits });
+    const commands = (await admin.status()).problems.map(({ command }) => command?.join(" "));
+    expect(commands).toContain(`promote --from us --to eu ${flags} --allow-repeats`);
+  });
+
   test("says how to get the messages that a slow SNS may have missed", async () => {
     const [since, until] = ["2026-03-01T09:00:00.250Z", "2026-03-01T09:08:00.500Z"] as const;
     const unconfirmedPeriod = { since: Date.parse(since), until: Date.parse(until) };
@@ -421,6 +436,19 @@ describe.each(["topic://prices", "topic://>"])("a subscription to %s at both bro
     expect(result.warning).toBeUndefined();
   });
 
+  test("is not refused in the dry run of a failback that merges it first", async () => {
+    const admin = await subscribeAtBoth({ promotion }, { isRecorded: true });
+    const result = await admin.promote({ from: "eu", to: "us", planned: true, dryRun: true });
+    expect(result.destinations).toMatchObject([{ subscription: "app:audit" }]);
+    expect(result.warning).toBeUndefined();
+  });
+
+  test("can be moved without records if repeats are allowed", async () => {
+    const admin = await subscribeAtBoth({});
+    const request = { ...pair, planned: true, dryRun: true, allowRepeats: true };
+    expect((await admin.promote(request)).warning).toBeUndefined();
+  });
+
   test("is not merged without records at the end of a promotion", async () => {
     const admin = await subscribeAtBoth({ promotion });
     const onProgress = vi.fn();
@@ -428,9 +456,9 @@ describe.each(["topic://prices", "topic://>"])("a subscription to %s at both bro
     expect(onProgress.mock.calls[0]?.[0].warning).toContain(refusal);
   });
 
-  test("stays at both brokers in a failback, which reports both", async () => {
+  test.for([true, false])("stays at both brokers in a failback (dry run: %s)", async (dryRun) => {
     const admin = await subscribeAtBoth({ promotion });
-    const { warning } = await admin.promote({ from: "eu", to: "us", planned: true });
+    const { warning } = await admin.promote({ from: "eu", to: "us", planned: true, dryRun });
     expect(warning).toContain(refusal);
     expect(warning).toContain("stays at eu: us has it too");
   });

@@ -154,6 +154,23 @@ test("moves offline subscriptions in a planned promotion, and reports a connecte
   await connected.close();
 });
 
+test("moves into a subscription without delivery records only if repeats are allowed", async () => {
+  const { admin, subscribe, publish, expectBacklog, listBrokers } = await startMarket();
+  await (await subscribe("eu")).close();
+  await publish("eu", ["1"]);
+  const readDepth = async () => (await admin.listDurables({ broker: "eu" })).items[0]?.depth;
+  await eventually(readDepth).toMatchObject({ waiting: 1 });
+  await (await subscribe("us")).close();
+  const back = { from: "eu", to: "us", planned: true };
+
+  expect((await admin.promote(back)).warning).toContain("stays at eu: us has it too");
+  expect(await listBrokers()).toHaveLength(2);
+  expect(await admin.promote({ ...back, allowRepeats: true })).toMatchObject({ sent: 1 });
+
+  expect(await listBrokers()).toEqual(["us"]);
+  await expectBacklog("us", ["1"]);
+});
+
 test("replays a topic to one subscription of the primary", async () => {
   const { admin, subscribe, publish, listBrokers } = await startMarket();
   const since = Date.now() - 1_000;

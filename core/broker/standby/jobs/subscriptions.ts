@@ -240,7 +240,7 @@ function scanTopic(
       if (lacking.length === 0) continue;
       const recent = lacking.filter(([{ at }]) => at >= startTime);
       const copies = recent.filter(
-        ([{ state }]) => state === "missing" || mayRepeat(job, recovery),
+        ([{ state }]) => state === "missing" || allowsRepeats(job, recovery),
       );
       const skipped = lacking.length - recent.length;
       const withheld = recent.length - copies.length;
@@ -279,7 +279,7 @@ function scanTopic(
 }
 
 /** A subscription that existed before the promotion gets no repeats, unless the operator agrees. */
-function mayRepeat({ request, record }: PromoteJob, { own }: Recovery): boolean {
+function allowsRepeats({ request, record }: PromoteJob, { own }: Recovery): boolean {
   return request.allowRepeats === true || !own || own.madeAt >= record.startedAt;
 }
 
