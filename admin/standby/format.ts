@@ -32,6 +32,6 @@ export function describeWithheld(count: RecoveryCount, standby: string): string 
   return (
     `${describeCount(count)} may lack ${count.withheld} of its messages. They are withheld because ` +
     `they could arrive twice at ${standby}, and some may never arrive otherwise. ` +
-    "To send them, run the same promotion with --allow-repeats."
+    "To send them, run the same promotion with --allow-repeats, before you end it."
   );
 }

@@ -18,8 +18,8 @@ export function findStandbyProblems(
 ): readonly Problem[] {
   return [
     ...standbys.flatMap((each) => checkStandby(each, reports, unreachable)),
-    ...listPromotions(standbys).map((each) => describePromotion(each, reports)),
     ...listPromotions(standbys).flatMap((each) => checkWithheld(each, reports)),
+    ...listPromotions(standbys).map((each) => describePromotion(each, reports)),
     ...reports.flatMap(checkDemotion),
     ...reports.flatMap(({ config, jobs }) => jobs.flatMap((job) => checkJob(config, job, now))),
   ];

@@ -100,9 +100,9 @@ export function addSubscriptions(
     .filter(({ unconfirmed }) => unconfirmed)
     .map(
       (count) =>
-        `${describeCount(count)} should already have ${count.unconfirmed} messages from its first ` +
-        `15 minutes at ${result.broker}, so they are not sent again. If SNS was slow to start and ` +
-        `any is missing, use spanmq replay with --subscription ${describeReplayPeriod(count)}.`,
+        `${describeCount(count)} should already have ${count.unconfirmed} of its messages, from its ` +
+        `first 15 minutes at ${result.broker}. If one is missing, send them all again: use spanmq ` +
+        `replay with --subscription, its --client-id, ${describeReplayPeriod(count)}.`,
     );
   const warning = [result.warning, ...problems, ...withheld, ...repeats, ...skips]
     .filter(Boolean)
@@ -211,7 +211,7 @@ async function moveOne(
   if (!options.allowRepeats && (await lacksDeliveryRecords(target, candidate))) {
     const problem =
       `${target.config.broker} has it too, and no record of its deliveries, so a move could repeat ` +
-      "messages. To move it anyway, add --allow-repeats";
+      `messages. ${target.config.broker} may still lack some. To move them, add --allow-repeats`;
     return { ...zero, problem };
   }
   if (options.dryRun) {

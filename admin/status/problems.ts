@@ -266,7 +266,7 @@ function checkDurable(
   if (promoted)
     return toWarning(
       `${message} The promotion to ${promoted} may have recovered them, so do not move or consume ` +
-        "them. Ending the promotion merges the subscription without repeats.",
+        "them. Ending the promotion merges the subscription, or says why it cannot.",
       ["promote", "--end", "--from", broker, "--to", promoted],
     );
   const successor = reports.find(

@@ -283,7 +283,7 @@ describe("a finished job", () => {
     const { admin } = setUp({ outcome: { subscriptions } });
     const { warning } = await admin.promote({ from: "us", to: "eu" });
     expect(warning).toMatch(
-      /app:audit\) should already have 2 messages.*replay with --subscription/,
+      /app:audit\) should already have 2 of its messages.*replay with --subscription, its --client-id/,
     );
     expect(warning).toContain(`--since ${since} --until ${until}`);
   });
