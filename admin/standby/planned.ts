@@ -57,7 +57,7 @@ const settling = "SQS's message counts to settle, which takes about two minutes 
 /** For a broker that was deployed before its record had `countSettleMs`. */
 const defaultSettleMs = getCountSettleMs({ handlerTimeoutMs: 60_000, depthLagMs: awsDepthLagMs });
 
-/** Tells both brokers of the promotion, and waits until `from` has moved its messages. */
+/** Tells both brokers of the promotion, waits for the queues, and then moves the subscriptions. */
 export async function promotePlanned(
   network: AdminNetwork,
   request: PromoteRequest,

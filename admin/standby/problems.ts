@@ -98,7 +98,7 @@ function describePromotion(
   };
 }
 
-/** Each forced promotion counts all withheld messages again, so only the latest matters. */
+/** Warns of the messages that the latest promotion did not send, because they could repeat. */
 function checkWithheld(
   { from, to, planned }: PromotionStatus,
   reports: readonly StandbyReport[],

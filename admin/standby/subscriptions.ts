@@ -50,7 +50,7 @@ export async function moveSubscriptions(
 ): Promise<RecoveryCount[]> {
   return mapConcurrently(await listCandidates(pair), concurrentMoves, (candidate) => {
     const name = formatSubscriptionName(candidate.durable);
-    // A dry run has not removed the target's side, which must not count as a reason to refuse.
+    // A real merge deletes the target's subscription, so a dry run must ignore that subscription.
     const isMerged = merged.some(({ subscription, problem }) => subscription === name && !problem);
     const allowRepeats = request.allowRepeats || (request.dryRun && isMerged);
     return moveOne(network, pair, candidate, { ...request, allowRepeats });

@@ -105,7 +105,7 @@ export interface RecoveryCount {
   readonly skipped: number;
   /** The part of `skipped` that `since` left out. */
   readonly beforeSince?: number;
-  /** The messages that need `allowRepeats`, because SNS may also deliver them. Not in `total`. */
+  /** The messages left out of `total` because they could repeat. `allowRepeats` sends them. */
   readonly withheld?: number;
   /** The part of `total` that a subscription may have had from SNS already. */
   readonly possibleRepeats?: number;
