@@ -321,3 +321,25 @@ test("control repeats a report about the order that it could not write", async (
   await open("a", { priority: 5 });
   expect(await listFaults(net, "a")).toContain(orderAtRisk);
 });
+
+test("a rejected message that an unregistered consumer reads early is reported", async () => {
+  const { net, handled, open } = await createScene();
+  (await open("b", shared)).pause();
+  await keepSending(net, ["g-0"]);
+  const { stateStore, ports } = net.broker("a");
+  const { write } = stateStore;
+  const writes = vi
+    .spyOn(stateStore, "write")
+    .mockImplementation((kind, ...rest) =>
+      kind === "view" ? Promise.reject(new Error("throttled")) : write(kind, ...rest),
+    );
+  await open("a", shared);
+  vi.spyOn(ports.targets, "sendBatch").mockResolvedValueOnce([
+    { status: "rejected", cause: "throttled", why: "slow down" },
+  ]);
+  await keepSending(net, ["g-1"], 2 * second);
+  expect(handled).toEqual(["g-1"]);
+  writes.mockRestore();
+  await net.run(2 * minute);
+  expect(await listFaults(net, "a")).toContain("A consumer without a private queue started");
+});
