@@ -330,8 +330,8 @@ test("a rejected message that an unregistered consumer reads early is reported",
   const { write } = stateStore;
   const writes = vi
     .spyOn(stateStore, "write")
-    .mockImplementation((kind, ...rest) =>
-      kind === "view" ? Promise.reject(new Error("throttled")) : write(kind, ...rest),
+    .mockImplementation((...args) =>
+      args[0] === "view" ? Promise.reject(new Error("throttled")) : write(...args),
     );
   await open("a", shared);
   vi.spyOn(ports.targets, "sendBatch").mockResolvedValueOnce([
