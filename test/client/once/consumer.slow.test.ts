@@ -11,13 +11,13 @@ import { twoRegions, useNetwork } from "../test-network.ts";
 
 const { clients, connectTo, env } = useNetwork(twoRegions());
 
-async function countMessages(queue: string): Promise<number> {
-  const QueueUrl = `http://sqs/000000000000/spanmq-test-eu-q-${queue}`;
+async function countJobs(broker: string): Promise<number> {
+  const QueueUrl = `http://sqs/000000000000/spanmq-test-${broker}-q-jobs`;
   const AttributeNames = [
     "ApproximateNumberOfMessages",
     "ApproximateNumberOfMessagesNotVisible",
   ] as const;
-  const { Attributes = {} } = await clients("eu").sqs.send(
+  const { Attributes = {} } = await clients(broker).sqs.send(
     new GetQueueAttributesCommand({ QueueUrl, AttributeNames: [...AttributeNames] }),
   );
   return AttributeNames.reduce((sum, name) => sum + Number(Attributes[name]), 0);
@@ -58,14 +58,16 @@ test("a consumer with once handles new messages and expired claims, and skips du
       handlerTimeout: 1,
     },
   );
+  // The reorder fault needs a batch, so the messages wait in a backlog first.
+  for (const text of ["done", "dead", "free"]) await us.send("jobs", text);
+  await eventually(() => countJobs("us")).toBe(3);
   await eu.consume("queue://jobs", async (message) => {
     await simulateOtherConsumer(message);
     return handle(message);
   });
-  for (const text of ["done", "dead", "free"]) await us.send("jobs", text);
   // A lost claim response can also cause "free" to be redelivered.
   await eventually(() =>
     handled.map((text) => text.replace("free, again", "free")).toSorted(),
   ).toEqual(["dead, again", "free"]);
-  await eventually(() => countMessages("jobs")).toBe(0);
+  await eventually(() => countJobs("eu")).toBe(0);
 });
