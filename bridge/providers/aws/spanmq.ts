@@ -1,6 +1,5 @@
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import { createAddressResolver, getQueueEndpoint } from "../../../aws/shared/addresses.ts";
-import { createSqsClients } from "../../../aws/shared/clients.ts";
 import { sendToQueue } from "../../../aws/shared/send.ts";
 import {
   type ConnectionContext,
@@ -40,7 +39,8 @@ import { matchesSubscriber } from "../../../core/presence/subscriber-filter.ts";
 import { compileOrThrow } from "../../selector.ts";
 import { type SpanMqOptions, toAwsOptions } from "./options.ts";
 import { QueueReader, type ReaderOptions } from "./reader.ts";
-import { createSender, sendCallLimits } from "./sender.ts";
+import { createSendClient } from "./send-client.ts";
+import { createSender } from "./sender.ts";
 
 /** The share of `connectTimeoutMs` after which a topic source stops waiting for its subscription. */
 const subscribeShare = 0.75;
@@ -139,7 +139,7 @@ export async function connectTarget(options: SpanMqOptions): Promise<TargetConne
   const { own } = createAddressResolver(config, sha256);
   const isOrdered = isFifoDestination(destination);
   const { url } = getQueueEndpoint(own, isOrdered ? own.ingressFifoQueue : own.ingressQueue);
-  const sqs = createSqsClients(setup, sendCallLimits)(setup.region);
+  const sqs = createSendClient(setup, setup.region);
   // SQS fair queues keep this destination from delaying the others on the shared ingress.
   const group = toDestinationKey(destination);
   const bodies = createLazyBodyStore(setup);

@@ -22,7 +22,8 @@ import { toMirrorAttribute } from "../../../core/message/wire/property-attribute
 import { compileOrThrow } from "../../selector.ts";
 import { type ArnOptions, toAwsOptions } from "./options.ts";
 import { QueueReader } from "./reader.ts";
-import { createSender, sendCallLimits } from "./sender.ts";
+import { createSendClient } from "./send-client.ts";
+import { createSender } from "./sender.ts";
 
 /** The request timeout must exceed the 20 seconds that a long poll can wait. */
 const longPollLimits = { requestTimeout: 30_000, maxAttempts: 3 };
@@ -38,7 +39,7 @@ export async function connectSource(
 
 export async function connectTarget(options: ArnOptions): Promise<TargetConnection> {
   const { url, region } = parseQueueArn(options.arn);
-  const sqs = createSqsClients(await resolveSetup(options), sendCallLimits)(region);
+  const sqs = createSendClient(await resolveSetup(options), region);
   await checkQueue(sqs, url);
   return createSender({
     destination: toArnDestination(options.arn),
