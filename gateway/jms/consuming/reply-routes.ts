@@ -51,7 +51,11 @@ export class ReplyRoutes {
     this.#updateRoutes(readers);
     const prefixes = this.#listPrefixes();
     const ids = readers.flatMap((reader) => this.#listIds(reader, prefixes));
-    return selectCorrelationIds(ids, prefixes);
+    // A reply that the prefix has drawn over a link cannot return unless this gateway passes it on.
+    const contested = [...this.#routes.values()]
+      .filter(({ isContested }) => isContested)
+      .map(({ prefix }) => prefix);
+    return selectCorrelationIds(ids, prefixes, contested);
   }
 
   /** Outranks the other holders of the prefixes that this gateway holds or waits for. */

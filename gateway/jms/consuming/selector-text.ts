@@ -27,16 +27,23 @@ export function readCorrelationIds(selector: string | undefined): readonly strin
 export function selectCorrelationIds(
   ids: readonly string[],
   prefixes: readonly string[],
+  forwardedPrefixes: readonly string[],
 ): string[] {
   const conditions = [
     ...joinInParts(ids.map(quote), ",").map((list) => `JMSCorrelationID IN (${list})`),
     ...prefixes.map(selectPrefix),
+    ...forwardedPrefixes.map(selectForwarded),
   ];
   return joinInParts(conditions, " OR ");
 }
 
 export function selectPrefix(prefix: string): string {
   return `JMSCorrelationID LIKE '${prefix}%'`;
+}
+
+/** Matches only the replies that have crossed a link. */
+function selectForwarded(prefix: string): string {
+  return `(${selectPrefix(prefix)} AND JMSActiveMQBrokerPath <> '[]')`;
 }
 
 /** Returns how many of the first ids a client's selector has room for, as Camel writes it. */

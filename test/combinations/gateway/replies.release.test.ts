@@ -72,14 +72,16 @@ test.each([2, 1])("%i gateways pass each reply to its requester", async (gateway
 });
 
 /** Returns a client of a gateway at each of two linked brokers. */
-async function connectToBothBrokers(): Promise<JmsClient[]> {
+async function connectToBothBrokers(
+  onCall: Parameters<typeof startRunningAccount>[1] = () => {},
+): Promise<JmsClient[]> {
   const brokers = {
     us: { region: "us-east-1", queues: ["replies"] },
     eu: { region: "eu-west-1", queues: ["replies"] },
   };
   const file = { network: "shop", brokers, links: ["us <-> eu"] };
   const stacks = synthesise(parseNetworkOrThrow(file, accountId), {}, 0, []);
-  const aws = startRunningAccount({}, () => {});
+  const aws = startRunningAccount({}, onCall);
   for (const stack of stacks) await aws.deploy(stack);
   await sleep(130_000);
   return Promise.all(
@@ -175,6 +177,27 @@ describe("a prefix route", () => {
       clients.map((client, index) => request(client, camel, 12, client, index * 12)),
     );
     expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(24);
+  });
+
+  test("strands no reply that crosses a link while it is given up", async () => {
+    let failsLink = false;
+    const [us, eu] = (await connectToBothBrokers(({ input }) => {
+      if (failsLink && /-eu-in-.*delayed/.test(JSON.stringify(input)))
+        throw new Error("the link does not respond");
+    })) as [JmsClient, JmsClient];
+    await holdPrefix(eu);
+    const producer = await us.createProducer("replies");
+    await producer.send({ body: "first", correlation_id: toId(camel, 0) });
+    await sleep(500);
+    failsLink = true;
+    await producer.send({ body: "delayed", correlation_id: toId(camel, 1) });
+    await sleep(500);
+    const consumer = await select(us, [toId(camel, 0), toId(camel, 1)]);
+    await sleep(10_000);
+    expect(consumer.bodies()).toEqual(["first"]);
+    failsLink = false;
+    await sleep(180_000);
+    expect(consumer.bodies()).toEqual(["first", "delayed"]);
   });
 
   test("is not taken by a reader of one id", async () => {
