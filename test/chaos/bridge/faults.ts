@@ -1,8 +1,10 @@
 import type { BridgePorts } from "../../../core/jms-bridge/batch/ports.ts";
+import { createBridgedId } from "../../../core/jms-bridge/message.ts";
 import type { WireMessage } from "../../../core/message/message.ts";
 import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import type { SendResult } from "../../../core/ports/send.ts";
 import type { createBridgeHarness, TargetBehaviour } from "../../support/bridge-harness.ts";
+import { sha256 } from "../../support/hash.ts";
 import { Crash } from "../../support/simulator/disturbance.ts";
 import { type Cell, findBodies } from "../cells.ts";
 import type { FaultInjector } from "../fault-injector.ts";
@@ -35,6 +37,12 @@ function readMessageId({ attributes }: Pick<WireMessage, "attributes">): string 
   return JSON.parse(attributes.SpanMQ?.value ?? "{}").id;
 }
 
+/** Returns the id that the bridge gives the source message of a claim. */
+function toBridgedId({ key }: { readonly key: string }): string {
+  const [, bridge = "", , id = ""] = key.split("|");
+  return createBridgedId(bridge, id, sha256);
+}
+
 /**
  * Injects failures, crashes and lost responses into the ports of each bridge invocation. The caller
  * must pass every record received from the source to `registerRecords`.
@@ -61,6 +69,7 @@ export function createBridgeFaults(
     injector.tryInject(fault, port, rarity, cell);
   const wrapInvocation = (ports: BridgePorts): BridgePorts => {
     const open = trackUnsettled((bodies) => ledger.opened("bridge-unsettled", bodies));
+    const parkedIds = new Set<string>();
     const die = (why: string): never => {
       open.leave();
       throw new Crash(why);
@@ -105,6 +114,7 @@ export function createBridgeFaults(
         const [body] = findBodies(wire.body);
         const { [index]: answer = inDoubtResult } = answers;
         if (body && answer.status !== "rejected") reached.note([body]);
+        if (to === "undelivered") parkedIds.add(readMessageId(wire));
         if (
           to === "undelivered" &&
           answer.status === "accepted" &&
@@ -157,13 +167,15 @@ export function createBridgeFaults(
           return tryInject("response lost", "takeOver", usual) ? "lost" : answer;
         }),
         settle: withCrashes("settle", async (claims, now) => {
+          // A batch can hold two copies of a body. Settling a parked one leaves the sent one open.
+          const sent = listBodies(claims.filter((claim) => !parkedIds.has(toBridgedId(claim))));
           if (tryInject("permanent failure", "settle")) {
-            open.leave(listBodies(claims));
+            open.leave(sent);
             return claims.map(() => "unsettled");
           }
           const answers = await audit.settle(claims, now);
           ledger.opened("clock-skew", listBodies(claims.filter(takeovers.was)));
-          open.settled(listBodies(claims));
+          open.settled(sent);
           return answers.map((answer) =>
             tryInject("response lost", "settle") ? "unsettled" : answer,
           );

@@ -28,3 +28,10 @@ test.for([
     expect.objectContaining({ invariant: expect.stringMatching(invariant) }),
   );
 });
+
+test.for([343408, 343720])(
+  "parking one copy does not end the crash window of a sent copy, with seed %i",
+  async (seed) => {
+    expect(findViolations(await runMeshScenario(seed))).toEqual([]);
+  },
+);
