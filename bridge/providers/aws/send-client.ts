@@ -26,6 +26,7 @@ export function createSendClient(setup: AwsSetup, region: string): SQSClient {
   protocol.serializeRequest = async (operation, input, context) => {
     if (operation.name !== "SendMessageBatch" || hasBinaryAttribute(input))
       return serialize(operation, input, context);
+    // The SDK builds the URL and headers. It computes the length and signature from the new body.
     const request = await serialize(operation, {}, context);
     request.body = Buffer.from(JSON.stringify(input));
     return request;

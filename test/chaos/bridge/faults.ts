@@ -167,7 +167,8 @@ export function createBridgeFaults(
           return tryInject("response lost", "takeOver", usual) ? "lost" : answer;
         }),
         settle: withCrashes("settle", async (claims, now) => {
-          // A batch can hold two copies of a body. Settling a parked one leaves the sent one open.
+          // A batch can hold two copies of a body. Recording the parked copy as done must not mark
+          // the sent copy as done.
           const sent = listBodies(claims.filter((claim) => !parkedIds.has(toBridgedId(claim))));
           if (tryInject("permanent failure", "settle")) {
             open.leave(sent);
