@@ -5,7 +5,7 @@ import type { BrokerId } from "../ids.ts";
 import type { Hash } from "../message/message.ts";
 import type { PresenceRecord } from "../presence/presence.ts";
 import type { DemandGroup, DemandRecord, DemandRoot, Durability } from "./demand.ts";
-import { exceedsSelectorLimit } from "./selectors.ts";
+import { exceedsSelectorLimit, localOnlyCondition } from "./selectors.ts";
 
 type ConsumerSummary = Pick<
   DemandGroup,
@@ -23,11 +23,12 @@ export function computeLocalDemand(
   presence: readonly PresenceRecord[],
   now: number,
 ): DemandGroup[] {
-  const selectors = new Set(presence.map(({ selector }) => selector));
+  const published = presence.filter(({ selector }) => !selector?.includes(localOnlyCondition));
+  const selectors = new Set(published.map(({ selector }) => selector));
   // If the selectors are too large to publish, ask peers for every message instead.
   const consumers = exceedsSelectorLimit(selectors)
-    ? presence.map(({ selector: _, ...consumer }) => consumer)
-    : presence;
+    ? published.map(({ selector: _, ...consumer }) => consumer)
+    : published;
   return summarizeConsumers(consumers, now)
     .map((summary) => ({ origin: self, group: buildGroupId(summary), path: [], ...summary }))
     .toSorted((a, b) => b.priority - a.priority);

@@ -9,7 +9,12 @@ import { compileSelector } from "../../../core/selector/compile.ts";
 import { resendMessage } from "../sending/resend.ts";
 import { idleCamelId, isCamelId, readCamelPrefix } from "./camel-ids.ts";
 import type { Reader } from "./held-message.ts";
-import { countListable, selectCorrelationIds, selectPrefix } from "./selector-text.ts";
+import {
+  countListable,
+  selectCorrelationIds,
+  selectForwarded,
+  selectPrefix,
+} from "./selector-text.ts";
 
 const maxPriority = 127;
 
@@ -17,6 +22,8 @@ interface PrefixRoute {
   readonly prefix: string;
   /** Another consumer wants such ids too, so the gateway has to list its own. */
   isContested: boolean;
+  /** That consumer is at another broker. */
+  isWantedRemotely?: boolean;
 }
 
 /**
@@ -51,11 +58,12 @@ export class ReplyRoutes {
     this.#updateRoutes(readers);
     const prefixes = this.#listPrefixes();
     const ids = readers.flatMap((reader) => this.#listIds(reader, prefixes));
-    // A reply that the prefix has drawn over a link cannot return unless this gateway passes it on.
-    const contested = [...this.#routes.values()]
-      .filter(({ isContested }) => isContested)
-      .map(({ prefix }) => prefix);
-    return selectCorrelationIds(ids, prefixes, contested);
+    // By default, a forwarded reply cannot return to its previous broker. The gateway keeps
+    // receiving these replies so that it can send them again.
+    const forwarded = [...this.#routes.values()]
+      .filter(({ isWantedRemotely }) => isWantedRemotely)
+      .map(({ prefix }) => selectForwarded(prefix));
+    return [...selectCorrelationIds(ids, prefixes), ...new Set(forwarded)];
   }
 
   /** Outranks the other holders of the prefixes that this gateway holds or waits for. */
@@ -92,11 +100,12 @@ export class ReplyRoutes {
   async passOn(message: Message): Promise<boolean> {
     const prefix = readCamelPrefix(message.correlationId) ?? "";
     if (this.#listPrefixes().includes(prefix)) {
-      const isWantedElsewhere = (await this.#readCandidates(message.destination)).some(
+      const rivals = (await this.#readCandidates(message.destination)).filter(
         (candidate) => !this.#isOwn(candidate) && wants(candidate, message, prefix),
       );
-      if (!isWantedElsewhere) return false;
-      this.#release(prefix);
+      if (rivals.length === 0) return false;
+      const isWantedRemotely = rivals.some(({ to }) => to === "link");
+      this.#release(prefix, isWantedRemotely);
     }
     await resendMessage(this.#client, message);
     return true;
@@ -147,8 +156,12 @@ export class ReplyRoutes {
       .map(({ prefix }) => prefix);
   }
 
-  #release(prefix: string): void {
-    for (const route of this.#routes.values()) route.isContested ||= route.prefix === prefix;
+  #release(prefix: string, isWantedRemotely = false): void {
+    for (const route of this.#routes.values()) {
+      if (route.prefix !== prefix) continue;
+      route.isContested = true;
+      route.isWantedRemotely ||= isWantedRemotely;
+    }
   }
 
   #isOwn(candidate: Candidate): boolean {

@@ -1,4 +1,5 @@
 /** Reads and writes the selectors with which the gateway asks for particular messages. */
+import { localOnlyCondition } from "../../../core/demand/selectors.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { parseSelector } from "../../../core/selector/parser/parse.ts";
 import type { Expression } from "../../../core/selector/tree.ts";
@@ -27,12 +28,10 @@ export function readCorrelationIds(selector: string | undefined): readonly strin
 export function selectCorrelationIds(
   ids: readonly string[],
   prefixes: readonly string[],
-  forwardedPrefixes: readonly string[],
 ): string[] {
   const conditions = [
     ...joinInParts(ids.map(quote), ",").map((list) => `JMSCorrelationID IN (${list})`),
     ...prefixes.map(selectPrefix),
-    ...forwardedPrefixes.map(selectForwarded),
   ];
   return joinInParts(conditions, " OR ");
 }
@@ -41,9 +40,9 @@ export function selectPrefix(prefix: string): string {
   return `JMSCorrelationID LIKE '${prefix}%'`;
 }
 
-/** Matches only the replies that have crossed a link. */
-function selectForwarded(prefix: string): string {
-  return `(${selectPrefix(prefix)} AND JMSActiveMQBrokerPath <> '[]')`;
+/** Matches only the replies that have crossed a link to this broker. It attracts no more. */
+export function selectForwarded(prefix: string): string {
+  return `${selectPrefix(prefix)} AND JMSActiveMQBrokerPath <> '[]' AND ${localOnlyCondition}`;
 }
 
 /** Returns how many of the first ids a client's selector has room for, as Camel writes it. */

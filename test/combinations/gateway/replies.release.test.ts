@@ -1,5 +1,6 @@
 import rhea from "rhea";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { ConsumerRegistry } from "../../../client/internal.ts";
 import { createGateway } from "../../../gateway/index.ts";
 import { idleCamelId } from "../../../gateway/jms/consuming/camel-ids.ts";
 import { parseNetworkOrThrow } from "../../../infra/config/read-network.ts";
@@ -71,15 +72,20 @@ test.each([2, 1])("%i gateways pass each reply to its requester", async (gateway
   expect(gateways.flatMap(({ problems }) => problems)).toEqual([]);
 });
 
-/** Returns a client of a gateway at each of two linked brokers. */
-async function connectToBothBrokers(
+const regions = { us: "us-east-1", eu: "eu-west-1", ap: "ap-south-1", hub: "us-west-2" };
+
+/** Returns a client of a gateway at each linked broker. */
+async function connectToBrokers(
+  links: readonly string[] = ["us <-> eu"],
   onCall: Parameters<typeof startRunningAccount>[1] = () => {},
 ): Promise<JmsClient[]> {
-  const brokers = {
-    us: { region: "us-east-1", queues: ["replies"] },
-    eu: { region: "eu-west-1", queues: ["replies"] },
-  };
-  const file = { network: "shop", brokers, links: ["us <-> eu"] };
+  const brokers = Object.fromEntries(
+    Object.entries(regions)
+      .filter(([broker]) => links.some((link) => link.includes(broker)))
+      .map(([broker, region]) => [broker, { region, queues: ["replies"] }]),
+  );
+  const networkTTL = links.length;
+  const file = { network: "shop", brokers, links: links.map((link) => ({ link, networkTTL })) };
   const stacks = synthesise(parseNetworkOrThrow(file, accountId), {}, 0, []);
   const aws = startRunningAccount({}, onCall);
   for (const stack of stacks) await aws.deploy(stack);
@@ -100,11 +106,24 @@ test.each([
   ["two Camel contexts", [camel, "Camel-ID-host-1700000000000-0"]],
   ["one Camel context", [camel, camel]],
 ])("replies reach their requesters at two brokers, with %s", async (_, names) => {
-  const clients = await connectToBothBrokers();
+  const clients = await connectToBrokers();
   const waitsMs = await Promise.all(
     clients.map((client, index) => request(client, names[index] ?? "", 40, clients[0], index * 40)),
   );
   expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(80);
+});
+
+test.each([
+  ["a chain", ["us <-> eu", "eu <-> ap"]],
+  ["a mesh", ["us <-> eu", "eu <-> ap", "ap <-> us"]],
+  ["a hub", ["us <-> hub", "eu <-> hub", "ap <-> hub"]],
+])("one Camel context gets its replies at three brokers, through %s", async (_, links) => {
+  const clients = (await connectToBrokers(links)).slice(0, 3);
+  const waitsMs = await Promise.race([
+    Promise.all(clients.map((client, index) => request(client, camel, 30, clients[0], index * 40))),
+    sleep(400_000).then(() => []),
+  ]);
+  expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(90);
 });
 
 describe("Camel's requests", () => {
@@ -179,9 +198,27 @@ describe("a prefix route", () => {
     expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(24);
   });
 
+  test.each(["one broker", "two brokers"])(
+    "raises no priority once two gateways of %s have given it up",
+    async (place) => {
+      const changes = vi.spyOn(ConsumerRegistry.prototype, "changeSelectors");
+      onTestFinished(() => changes.mockRestore());
+      async function connectToOneBroker(): Promise<JmsClient[]> {
+        const { startGateway } = await startBroker();
+        return [await (await startGateway()).connect(), await (await startGateway()).connect()];
+      }
+      const clients = await (place === "one broker" ? connectToOneBroker() : connectToBrokers());
+      for (const client of clients) await holdPrefix(client);
+      await Promise.all(
+        clients.map((client, index) => request(client, camel, 40, clients[0], index * 40)),
+      );
+      expect(changes).toHaveBeenLastCalledWith(expect.anything(), 0);
+    },
+  );
+
   test("strands no reply that crosses a link while it is given up", async () => {
     let failsLink = false;
-    const [us, eu] = (await connectToBothBrokers(({ input }) => {
+    const [us, eu] = (await connectToBrokers(["us <-> eu"], ({ input }) => {
       if (failsLink && /-eu-in-.*delayed/.test(JSON.stringify(input)))
         throw new Error("the link does not respond");
     })) as [JmsClient, JmsClient];
@@ -290,7 +327,7 @@ test("a selector can list 160 other ids, but not 200", async () => {
 });
 
 test("a message that a consumer with a selector declines reaches another broker", async () => {
-  const [us, eu] = (await connectToBothBrokers()) as [JmsClient, JmsClient];
+  const [us, eu] = (await connectToBrokers()) as [JmsClient, JmsClient];
   const first = await us.createConsumer({
     address: "replies",
     filter: rhea.filter.selector("TRUE"),
