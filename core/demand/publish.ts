@@ -5,7 +5,7 @@ import type { BrokerId } from "../ids.ts";
 import type { Hash } from "../message/message.ts";
 import type { PresenceRecord } from "../presence/presence.ts";
 import type { DemandGroup, DemandRecord, DemandRoot, Durability } from "./demand.ts";
-import { exceedsSelectorLimit, localOnlyCondition } from "./selectors.ts";
+import { exceedsSelectorLimit } from "./selectors.ts";
 
 type ConsumerSummary = Pick<
   DemandGroup,
@@ -23,12 +23,11 @@ export function computeLocalDemand(
   presence: readonly PresenceRecord[],
   now: number,
 ): DemandGroup[] {
-  const published = presence.filter(({ selector }) => !selector?.includes(localOnlyCondition));
-  const selectors = new Set(published.map(({ selector }) => selector));
+  const selectors = new Set(presence.map(({ selector }) => selector));
   // If the selectors are too large to publish, ask peers for every message instead.
   const consumers = exceedsSelectorLimit(selectors)
-    ? published.map(({ selector: _, ...consumer }) => consumer)
-    : published;
+    ? presence.map(({ selector: _, ...consumer }) => consumer)
+    : presence;
   return summarizeConsumers(consumers, now)
     .map((summary) => ({ origin: self, group: buildGroupId(summary), path: [], ...summary }))
     .toSorted((a, b) => b.priority - a.priority);

@@ -3,12 +3,6 @@ interface HasSelectors {
   readonly selectors?: readonly string[];
 }
 
-/**
- * A consumer whose selector contains this condition creates no demand at other brokers. It receives
- * only messages that are already at its broker. The condition itself is always true.
- */
-export const localOnlyCondition = "'spanmq-local-only' IS NOT NULL";
-
 const maxSelectors = 64;
 const maxTotalLength = 8_000;
 

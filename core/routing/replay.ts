@@ -1,6 +1,8 @@
+import { isFifo } from "../destination/fifo.ts";
 import type { Message } from "../message/message.ts";
 import type { PolicyValues } from "../policy/policy.ts";
-import type { DestinationView } from "./view.ts";
+import { matchesSelectors } from "./selector-match.ts";
+import type { Candidate, DestinationView } from "./view.ts";
 
 /** A replay returns a message to a broker that it has already visited. */
 export interface Replay {
@@ -21,12 +23,33 @@ export function getReplayWindow(
     replayWhenNoConsumers,
     replayDelay,
   }: Pick<PolicyValues, "replayWhenNoConsumers" | "replayDelay">,
-  { destination }: Pick<Message, "destination">,
+  message: Message,
   { candidates }: Pick<DestinationView, "candidates">,
   arrivedAt: number,
   now: number,
 ): Replay {
-  const hasLocalConsumer = candidates.some(({ to }) => to !== "link");
-  if (!replayWhenNoConsumers || destination.kind !== "queue" || hasLocalConsumer) return noReplay;
-  return { from: arrivedAt + replayDelay, now };
+  if (message.destination.kind !== "queue") return noReplay;
+  const mayReturn =
+    (replayWhenNoConsumers && !hasLocalConsumer(candidates)) ||
+    isReplyAwaitedElsewhere(message, candidates);
+  return mayReturn ? { from: arrivedAt + replayDelay, now } : noReplay;
+}
+
+const camelIdStart = "Camel-";
+
+/**
+ * A gateway selects Camel's replies by the prefix of their ids, so it can attract a reply that
+ * another broker's consumer waits for. That reply may return, whatever the policy says.
+ */
+function isReplyAwaitedElsewhere(message: Message, candidates: readonly Candidate[]): boolean {
+  if (!message.correlationId?.startsWith(camelIdStart) || isFifo(message.destination)) return false;
+  const matching = candidates.filter((candidate) => matchesSelectors(candidate, message));
+  const selectors = matching
+    .flatMap((candidate) => candidate.selectors ?? [])
+    .filter((selector) => selector.includes(`'${camelIdStart}`));
+  return !hasLocalConsumer(matching) && matchesSelectors({ selectors }, message);
+}
+
+function hasLocalConsumer(candidates: readonly Candidate[]): boolean {
+  return candidates.some(({ to }) => to !== "link");
 }

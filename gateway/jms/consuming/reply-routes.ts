@@ -9,12 +9,7 @@ import { compileSelector } from "../../../core/selector/compile.ts";
 import { resendMessage } from "../sending/resend.ts";
 import { idleCamelId, isCamelId, readCamelPrefix } from "./camel-ids.ts";
 import type { Reader } from "./held-message.ts";
-import {
-  countListable,
-  selectCorrelationIds,
-  selectForwarded,
-  selectPrefix,
-} from "./selector-text.ts";
+import { countListable, selectCorrelationIds, selectPrefix } from "./selector-text.ts";
 
 const maxPriority = 127;
 
@@ -22,8 +17,6 @@ interface PrefixRoute {
   readonly prefix: string;
   /** Another consumer wants such ids too, so the gateway has to list its own. */
   isContested: boolean;
-  /** That consumer is at another broker. */
-  isWantedRemotely?: boolean;
 }
 
 /**
@@ -58,12 +51,7 @@ export class ReplyRoutes {
     this.#updateRoutes(readers);
     const prefixes = this.#listPrefixes();
     const ids = readers.flatMap((reader) => this.#listIds(reader, prefixes));
-    // By default, a forwarded reply cannot return to its previous broker. The gateway keeps
-    // receiving these replies so that it can send them again.
-    const forwarded = [...this.#routes.values()]
-      .filter(({ isWantedRemotely }) => isWantedRemotely)
-      .map(({ prefix }) => selectForwarded(prefix));
-    return [...selectCorrelationIds(ids, prefixes), ...new Set(forwarded)];
+    return selectCorrelationIds(ids, prefixes);
   }
 
   /** Outranks the other holders of the prefixes that this gateway holds or waits for. */
@@ -100,12 +88,11 @@ export class ReplyRoutes {
   async passOn(message: Message): Promise<boolean> {
     const prefix = readCamelPrefix(message.correlationId) ?? "";
     if (this.#listPrefixes().includes(prefix)) {
-      const rivals = (await this.#readCandidates(message.destination)).filter(
+      const isWantedElsewhere = (await this.#readCandidates(message.destination)).some(
         (candidate) => !this.#isOwn(candidate) && wants(candidate, message, prefix),
       );
-      if (rivals.length === 0) return false;
-      const isWantedRemotely = rivals.some(({ to }) => to === "link");
-      this.#release(prefix, isWantedRemotely);
+      if (!isWantedElsewhere) return false;
+      this.#release(prefix);
     }
     await resendMessage(this.#client, message);
     return true;
@@ -156,12 +143,8 @@ export class ReplyRoutes {
       .map(({ prefix }) => prefix);
   }
 
-  #release(prefix: string, isWantedRemotely = false): void {
-    for (const route of this.#routes.values()) {
-      if (route.prefix !== prefix) continue;
-      route.isContested = true;
-      route.isWantedRemotely ||= isWantedRemotely;
-    }
+  #release(prefix: string): void {
+    for (const route of this.#routes.values()) route.isContested ||= route.prefix === prefix;
   }
 
   #isOwn(candidate: Candidate): boolean {

@@ -1,5 +1,4 @@
 /** Reads and writes the selectors with which the gateway asks for particular messages. */
-import { localOnlyCondition } from "../../../core/demand/selectors.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { parseSelector } from "../../../core/selector/parser/parse.ts";
 import type { Expression } from "../../../core/selector/tree.ts";
@@ -38,11 +37,6 @@ export function selectCorrelationIds(
 
 export function selectPrefix(prefix: string): string {
   return `JMSCorrelationID LIKE '${prefix}%'`;
-}
-
-/** Matches only the replies that have crossed a link to this broker. It attracts no more. */
-export function selectForwarded(prefix: string): string {
-  return `${selectPrefix(prefix)} AND JMSActiveMQBrokerPath <> '[]' AND ${localOnlyCondition}`;
 }
 
 /** Returns how many of the first ids a client's selector has room for, as Camel writes it. */

@@ -78,6 +78,7 @@ const regions = { us: "us-east-1", eu: "eu-west-1", ap: "ap-south-1", hub: "us-w
 async function connectToBrokers(
   links: readonly string[] = ["us <-> eu"],
   onCall: Parameters<typeof startRunningAccount>[1] = () => {},
+  linkOptions: object = {},
 ): Promise<JmsClient[]> {
   const brokers = Object.fromEntries(
     Object.entries(regions)
@@ -85,7 +86,11 @@ async function connectToBrokers(
       .map(([broker, region]) => [broker, { region, queues: ["replies"] }]),
   );
   const networkTTL = links.length;
-  const file = { network: "shop", brokers, links: links.map((link) => ({ link, networkTTL })) };
+  const file = {
+    network: "shop",
+    brokers,
+    links: links.map((link) => ({ link, networkTTL, ...linkOptions })),
+  };
   const stacks = synthesise(parseNetworkOrThrow(file, accountId), {}, 0, []);
   const aws = startRunningAccount({}, onCall);
   for (const stack of stacks) await aws.deploy(stack);
@@ -186,6 +191,8 @@ describe("Camel's requests", () => {
 
 describe("a prefix route", () => {
   test("is given up if one Camel context uses two gateways", async () => {
+    const changes = vi.spyOn(ConsumerRegistry.prototype, "changeSelectors");
+    onTestFinished(() => changes.mockRestore());
     const { startGateway } = await startBroker();
     const clients = [
       await (await startGateway()).connect(),
@@ -196,25 +203,31 @@ describe("a prefix route", () => {
       clients.map((client, index) => request(client, camel, 12, client, index * 12)),
     );
     expect(waitsMs.flat().filter((waitMs) => waitMs < requestTimeoutMs)).toHaveLength(24);
+    const [, lastPriority] = changes.mock.lastCall ?? [];
+    expect(lastPriority).toBe(0);
   });
 
-  test.each(["one broker", "two brokers"])(
-    "raises no priority once two gateways of %s have given it up",
-    async (place) => {
-      const changes = vi.spyOn(ConsumerRegistry.prototype, "changeSelectors");
-      onTestFinished(() => changes.mockRestore());
-      async function connectToOneBroker(): Promise<JmsClient[]> {
-        const { startGateway } = await startBroker();
-        return [await (await startGateway()).connect(), await (await startGateway()).connect()];
-      }
-      const clients = await (place === "one broker" ? connectToOneBroker() : connectToBrokers());
-      for (const client of clients) await holdPrefix(client);
-      await Promise.all(
-        clients.map((client, index) => request(client, camel, 40, clients[0], index * 40)),
-      );
-      expect(changes).toHaveBeenLastCalledWith(expect.anything(), 0);
-    },
-  );
+  test("is not followed by an endless exchange of a late reply", async () => {
+    let sendCount = 0;
+    const clients = await connectToBrokers(
+      ["us <-> eu"],
+      ({ input }) => {
+        if (/-in-.*overdue/.test(JSON.stringify(input))) sendCount++;
+      },
+      { conduitSelectors: "ignore" },
+    );
+    for (const client of clients) await holdPrefix(client);
+    for (const [index, client] of clients.entries()) {
+      const producer = await client.createProducer("replies");
+      for (const number of [index, index + 2])
+        await producer.send({ body: "overdue", correlation_id: toId(camel, number) });
+    }
+    await sleep(60_000);
+    expect(sendCount).toBeGreaterThan(0);
+    sendCount = 0;
+    await sleep(120_000);
+    expect(sendCount).toBe(0);
+  });
 
   test("strands no reply that crosses a link while it is given up", async () => {
     let failsLink = false;

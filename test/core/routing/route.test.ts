@@ -286,6 +286,29 @@ describe("replay to a visited broker", () => {
     expect(getReplayWindow(replay, message, { candidates: [to("b")] }, 0, 1_000)).toBe(noReplay);
   });
 
+  const wanted = ["JMSCorrelationID IN ('Camel-1')"];
+  const other = ["JMSCorrelationID IN ('Camel-2')"];
+
+  test.for([
+    { rule: "returns to a selector for its id", remote: wanted, returns: true },
+    { rule: "stays for a local consumer", remote: wanted, local: wanted },
+    { rule: "stays if the link selects other ids", remote: [...other, "TRUE"] },
+    { rule: "stays if the link has no selectors" },
+    { rule: "stays on a FIFO queue", remote: wanted, queue: "queue://replies.fifo" },
+  ])("without the policy, a Camel reply $rule", (row) => {
+    const { remote, local = other, queue = "queue://replies", returns = false } = row;
+    const message = aMessage({ destination: toDestination(queue), correlationId: "Camel-1" });
+    const consumer = { id: "own", queue: "own", priority: 0, weight: 1, capacity: 1 };
+    const candidates = [
+      { ...to("b"), ...(remote && { selectors: remote }) },
+      { ...consumer, to: "private" as const, selectors: local },
+    ];
+    const policy = { replayWhenNoConsumers: false, replayDelay: 0 };
+    expect(getReplayWindow(policy, message, { candidates }, 0, 1_000)).toEqual(
+      returns ? { from: 0, now: 1_000 } : noReplay,
+    );
+  });
+
   test("requires replayWhenNoConsumers", () => {
     expect(
       getReplayWindow(
