@@ -16,7 +16,7 @@ export const noReplay: Replay = { from: Number.POSITIVE_INFINITY, now: 0 };
 /**
  * Applies ActiveMQ's `replayWhenNoConsumers`. A queue message may be replayed `replayDelay` after
  * it arrived, provided the queue has no local consumer. For `selectorAware`, the caller passes only
- * the candidates whose selectors match the message.
+ * the candidates whose selectors match the message. Some Camel replies need no policy.
  */
 export function getReplayWindow(
   {
@@ -29,9 +29,9 @@ export function getReplayWindow(
   now: number,
 ): Replay {
   if (message.destination.kind !== "queue") return noReplay;
+  const hasLocalConsumer = candidates.some(({ to }) => to !== "link");
   const mayReturn =
-    (replayWhenNoConsumers && !hasLocalConsumer(candidates)) ||
-    isReplyAwaitedElsewhere(message, candidates);
+    (replayWhenNoConsumers && !hasLocalConsumer) || isReplyAwaitedElsewhere(message, candidates);
   return mayReturn ? { from: arrivedAt + replayDelay, now } : noReplay;
 }
 
@@ -39,17 +39,15 @@ const camelIdStart = "Camel-";
 
 /**
  * A gateway selects Camel's replies by the prefix of their ids, so it can attract a reply that
- * another broker's consumer waits for. That reply may return, whatever the policy says.
+ * another broker's consumer waits for. That reply may return without `replayWhenNoConsumers`.
  */
 function isReplyAwaitedElsewhere(message: Message, candidates: readonly Candidate[]): boolean {
   if (!message.correlationId?.startsWith(camelIdStart) || isFifo(message.destination)) return false;
   const matching = candidates.filter((candidate) => matchesSelectors(candidate, message));
-  const selectors = matching
-    .flatMap((candidate) => candidate.selectors ?? [])
-    .filter((selector) => selector.includes(`'${camelIdStart}`));
-  return !hasLocalConsumer(matching) && matchesSelectors({ selectors }, message);
+  return matching.length > 0 && matching.every((candidate) => leadsToRequester(candidate, message));
 }
 
-function hasLocalConsumer(candidates: readonly Candidate[]): boolean {
-  return candidates.some(({ to }) => to !== "link");
+function leadsToRequester({ to, selectors = [] }: Candidate, reply: Message): boolean {
+  const camelSelectors = selectors.filter((selector) => selector.includes(`'${camelIdStart}`));
+  return to === "link" && matchesSelectors({ selectors: camelSelectors }, reply);
 }

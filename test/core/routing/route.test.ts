@@ -294,6 +294,7 @@ describe("replay to a visited broker", () => {
     { rule: "stays for a local consumer", remote: wanted, local: wanted },
     { rule: "stays if the link selects other ids", remote: [...other, "TRUE"] },
     { rule: "stays if the link has no selectors" },
+    { rule: "stays if it could take a link without selectors", remote: wanted, more: [to("c")] },
     { rule: "stays on a FIFO queue", remote: wanted, queue: "queue://replies.fifo" },
   ])("without the policy, a Camel reply $rule", (row) => {
     const { remote, local = other, queue = "queue://replies", returns = false } = row;
@@ -302,6 +303,7 @@ describe("replay to a visited broker", () => {
     const candidates = [
       { ...to("b"), ...(remote && { selectors: remote }) },
       { ...consumer, to: "private" as const, selectors: local },
+      ...(row.more ?? []),
     ];
     const policy = { replayWhenNoConsumers: false, replayDelay: 0 };
     expect(getReplayWindow(policy, message, { candidates }, 0, 1_000)).toEqual(
