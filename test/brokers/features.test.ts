@@ -310,6 +310,8 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
     const bridge = await startBridge(from(`to.${queue}`), to(queue), {
       maxBatchSize: 10,
       maxBatchTime: 20,
+      // The queue holds about 20 messages, but Artemis can accept a whole burst beyond that.
+      maxInFlight: 20,
     });
     if (kind === "classic" && queue === "full.block") {
       await eventually(() => broker.depth(queue)).toBeGreaterThan(5);
@@ -338,18 +340,19 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
   });
 
   test("a deployed bridge leaves no copy behind in a queue that blocks its sends", async () => {
-    const filler = await to("full.block").connect(aContext());
+    const queue = "full.deployed";
+    const filler = await to(queue).connect(aContext());
     // Artemis keeps messages above 100 KB on disk, where they do not fill the address.
     const body = { type: "text", text: "x".repeat(70_000) } as const;
     let storedCount = 0;
     while ((await filler.send([aTargetMessage({ body })]))[0]?.status === "accepted") storedCount++;
     await filler.close();
-    expect(await sendAsDeployed(to("full.block"))).toMatchObject({ cause: "throttled" });
-    await receiveTexts("full.block", storedCount);
-    expect(await sendAsDeployed(to("full.block"), 60_000)).toEqual({ status: "accepted" });
-    await receiveTexts("full.block", 1);
-    await sendTexts("full.block", ["last"]);
-    expect(await receiveTexts("full.block", 1)).toEqual(["last"]);
+    expect(await sendAsDeployed(to(queue))).toMatchObject({ cause: "throttled" });
+    await receiveTexts(queue, storedCount);
+    expect(await sendAsDeployed(to(queue), 60_000)).toEqual({ status: "accepted" });
+    await receiveTexts(queue, 1);
+    await sendTexts(queue, ["last"]);
+    expect(await receiveTexts(queue, 1)).toEqual(["last"]);
   });
 
   test("moves a run of large messages that exceeds the prefetch limit", async () => {

@@ -30,8 +30,9 @@ import org.apache.activemq.security.SimpleAuthenticationPlugin;
  * the number of messages in a queue, unacknowledged ones included. With "retry", Artemis first
  * returns the queue's dead letters to their original queues.
  *
- * <p>The queues "full.block" and "full.fail" hold about 100 KB. On Artemis they have the BLOCK and
- * FAIL policies. On Classic both block a send for two seconds, and then fail it.
+ * <p>The queues "full.block", "full.deployed" and "full.fail" hold about 100 KB. On Artemis the
+ * first two have the BLOCK policy, and the last has FAIL. On Classic each blocks a send for two
+ * seconds, and then fails it.
  */
 public class Broker {
   static final String USERNAME = "bridge";
@@ -76,7 +77,7 @@ public class Broker {
     var users = List.of(new AuthenticationUser(USERNAME, PASSWORD, null));
     broker.setPlugins(new BrokerPlugin[] {new SimpleAuthenticationPlugin(users)});
     var policies = new PolicyMap();
-    for (var name : List.of("full.block", "full.fail")) {
+    for (var name : List.of("full.block", "full.deployed", "full.fail")) {
       var policy = new PolicyEntry();
       policy.setMemoryLimit(FULL_BYTES);
       policy.setPendingQueuePolicy(new VMPendingQueueMessageStoragePolicy());
@@ -111,6 +112,7 @@ public class Broker {
     config.addAddressSetting(
         "#", new AddressSettings().setDeadLetterAddress(SimpleString.of("ActiveMQ.DLQ")));
     config.addAddressSetting("full.block", limitSize(AddressFullMessagePolicy.BLOCK));
+    config.addAddressSetting("full.deployed", limitSize(AddressFullMessagePolicy.BLOCK));
     config.addAddressSetting("full.fail", limitSize(AddressFullMessagePolicy.FAIL));
     for (var name : settings.queues()) {
       config.addQueueConfiguration(QueueConfiguration.of(name).setRoutingType(RoutingType.ANYCAST));
