@@ -2,12 +2,13 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { createSqsClients } from "../../aws/shared/clients.ts";
 import { type OutgoingMessage, sendToQueue } from "../../aws/shared/send.ts";
 import { createSendClient } from "../../bridge/providers/aws/send-client.ts";
 
 const region = "us-east-1";
+const credentials = { accessKeyId: "test", secretAccessKey: "test" };
 const wire = { body: "x", attributes: {} };
 const everyCodeUnit = Array.from({ length: 0x10000 }, (_, n) => String.fromCharCode(n)).join("");
 
@@ -43,7 +44,6 @@ test.for<[string, OutgoingMessage]>([
   ["a FIFO group", { wire, order: { group: "g", deduplicationId: "d" } }],
 ])("the bridge sends the same request as the SDK for a message with %s", async ([, message]) => {
   const { requests, endpoint } = await startRecorder();
-  const credentials = { accessKeyId: "test", secretAccessKey: "test" };
   const setup = { region, endpoints: { sqs: endpoint }, credentials };
   for (const sqs of [createSendClient(setup, region), createSqsClients(setup)(region)]) {
     const results = await sendToQueue(sqs, `${endpoint}/000000000000/q`, [{ wire }, message]);
@@ -52,4 +52,15 @@ test.for<[string, OutgoingMessage]>([
   }
   expect(requests).toHaveLength(2);
   expect(requests[0]).toEqual(requests[1]);
+});
+
+test("the bridge replaces the installed SDK's batch serializer", async () => {
+  const { endpoint } = await startRecorder();
+  const sqs = createSendClient({ region, endpoints: { sqs: endpoint }, credentials }, region);
+  onTestFinished(() => sqs.destroy());
+  const stringify = vi.spyOn(JSON, "stringify");
+  onTestFinished(() => stringify.mockRestore());
+  const queueUrl = `${endpoint}/000000000000/q`;
+  await sendToQueue(sqs, queueUrl, [{ wire }, { wire }]);
+  expect(stringify).toHaveBeenCalledWith(expect.objectContaining({ QueueUrl: queueUrl }));
 });
