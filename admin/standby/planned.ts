@@ -6,7 +6,7 @@ import { findScheduled } from "../../core/broker/schedule/store.ts";
 import { canForward } from "../../core/config/connector-filter.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
-import { awsDepthLagMs, getCountSettleMs } from "../../core/config/timing.ts";
+import { awsDepthLagMs, getCountSettleMs, getCrashRedeliveryMs } from "../../core/config/timing.ts";
 import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -36,6 +36,7 @@ import { formatNames } from "./format.ts";
 import { findRunningDecision, planHomeMove, readHomeMove } from "./home-move.ts";
 import { sumCounts } from "./job.ts";
 import { addSubscriptions, mergeSubscriptions, moveSubscriptions } from "./subscriptions.ts";
+import { waitForUnrouted } from "./unrouted.ts";
 import {
   checkWaitOptions,
   defaultTimeoutMs,
@@ -212,8 +213,9 @@ function getSettleMs({ record }: AdminBroker): number {
 async function requireMovedBacklog(
   primary: AdminBroker,
   forced: Promotion,
-  { dryRun, signal }: Pick<PromoteRequest, "dryRun" | "signal">,
+  options: WaitOptions & Pick<PromoteRequest, "dryRun">,
 ): Promise<void> {
+  const { dryRun, signal } = options;
   const own = findPromotionBetween(primary.record, forced.from, forced.to);
   const routedAt = Math.max(forced.acknowledgedAt ?? 0, own?.progress?.since ?? 0);
   const settleMs = getSettleMs(primary);
@@ -221,6 +223,7 @@ async function requireMovedBacklog(
   await requireZeroCounts(primary, forced);
   if (waitMs <= 0 || dryRun) return;
   await sleep(waitMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
+  await waitForUnrouted(primary, forced, routedAt + getCrashRedeliveryMs(settleMs), options);
   await requireZeroCounts(primary, forced);
 }
 

@@ -35,3 +35,11 @@ export function getCountSettleMs(limits: {
 }): number {
   return viewPropagationMs + limits.handlerTimeoutMs + limits.depthLagMs;
 }
+
+/**
+ * Returns a time within which SQS redelivers the messages of a crashed dispatch invocation. SQS
+ * hides them for about six handler timeouts. On AWS, `countSettleMs` is a minute longer than one.
+ */
+export function getCrashRedeliveryMs(countSettleMs: number): number {
+  return 6 * countSettleMs;
+}

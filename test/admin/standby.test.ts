@@ -72,6 +72,7 @@ interface Scene {
   delayed?: number;
   /** Until this long after the start, every count is zero. */
   lagMs?: number;
+  countSettleMs?: number;
   /** The successive counts of the queue `orders` at us. */
   readings?: number[];
   promotion?: Promotion;
@@ -127,7 +128,7 @@ function setUp(scene: Scene) {
     const promotions =
       name === "us" && scene.usPromotion ? [scene.usPromotion] : decisions.slice(0, 1);
     // A timer can fire a millisecond early.
-    const countSettleMs = lagMs && lagMs + 10;
+    const { countSettleMs = lagMs && lagMs + 10 } = scene;
     return { ...broker, record: { ...broker.record, promotions, countSettleMs } };
   }
   return { admin: createAdmin({ ...network, open }), us, eu, jobs, decisions };
@@ -386,6 +387,44 @@ describe("endPromotion", () => {
     await expect(end(1, 14)).rejects.toThrow("has scheduled messages in its ingress queue");
     await end(0, 14);
     await end(1, 17);
+  });
+
+  describe.for([
+    "us-sys-ingress",
+    "us-sys-ingress.fifo",
+    "us-in-eu-us_-eu",
+    "us-in-eu-us_-eu.fifo",
+  ])("with a message in %s", (queue) => {
+    const input = { ...oneWay, defaults: { queues: ["steps.fifo"] } };
+
+    test("waits until the old primary has routed it", async () => {
+      const depths = { [queue]: 1 };
+      const { admin, decisions } = setUp({
+        input,
+        depths,
+        promotion: { ...forced, acknowledgedAt: Date.now() - 60_000 },
+        countSettleMs: 60_000,
+      });
+      const endedWhileWaiting: unknown[] = [];
+      const onProgress = () => {
+        if (depths[queue] === 1) endedWhileWaiting.push(decisions[0]?.isEnded ?? false);
+        depths[queue] = 0;
+      };
+      await admin.endPromotion({ ...pair, onProgress });
+      expect(endedWhileWaiting).toEqual([false]);
+      expect(decisions[0]).toMatchObject({ isEnded: true });
+    });
+
+    test("does not wait once SQS has redelivered the earlier messages", async () => {
+      const { admin, decisions } = setUp({
+        input,
+        promotion,
+        depths: { [queue]: 1 },
+        countSettleMs: 10,
+      });
+      await admin.endPromotion(pair);
+      expect(decisions[0]).toMatchObject({ isEnded: true });
+    });
   });
 
   test("ends a promotion whose old primary is empty, and can be repeated", async () => {

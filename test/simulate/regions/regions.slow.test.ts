@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import { runRegionScenario } from "./scenario.ts";
 
 // Seed 4 leaves a third broker waiting for a lost one. Seeds 11 and 33 promote a broker twice.
@@ -12,6 +13,11 @@ test.for([1, 2, 3, 4, 11, 33, 198086, 297883])(
     expect(counts.messages).toBeGreaterThan(0);
   },
 );
+
+test("a promotion outlasts the messages that a crash left in the ingress queue", async () => {
+  const { violations } = await runRegionScenario(896543, drawDepthLag(896543));
+  expect(violations).toEqual([]);
+});
 
 test("counts a group that splits because its earlier messages avoid a visited broker", async () => {
   const { violations, order } = await runRegionScenario(938157);

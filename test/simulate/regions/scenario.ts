@@ -1,5 +1,10 @@
+import {
+  awsDepthLagMs,
+  getCountSettleMs,
+  getCrashRedeliveryMs,
+} from "../../../core/config/timing.ts";
 import { brokerId } from "../../../core/ids.ts";
-import { findPromotionBetween } from "../../../core/link/promotion.ts";
+import { findPromotionBetween, isForced } from "../../../core/link/promotion.ts";
 import type { OrderCounts } from "../../support/histories/order-counts.ts";
 import { createPicks, type Picks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
@@ -214,7 +219,8 @@ async function endPromotion(scene: Scene, from: string, to: string): Promise<voi
   const { world, picks } = scene;
   const isBusy = async (at: string, peer: string): Promise<boolean> =>
     (await readDecision(world, peer, at))?.acknowledgedAt === undefined ||
-    world.countBacklog(at) > 0;
+    world.countBacklog(at) > 0 ||
+    (await awaitsUnrouted(world, at, peer));
   const settle = async (at: string, peer: string): Promise<void> => {
     await runTraffic(scene, world.ids, picks.upTo("steps while demoted", 4));
     for (let turn = 0; await isBusy(at, peer); turn += 1) {
@@ -235,6 +241,15 @@ async function endPromotion(scene: Scene, from: string, to: string): Promise<voi
     ? decide(world.net, to, from, { isEnded: true })
     : decide(world.net, from, to, { isEnded: true }));
   await world.run(picks.upTo("after the end", 10) * second);
+}
+
+/** Mirrors the admin API's `waitForUnrouted`, with its time limit on AWS. */
+async function awaitsUnrouted(world: World, at: string, peer: string): Promise<boolean> {
+  const decision = await readDecision(world, peer, at);
+  if (!decision || !isForced(decision) || world.countUnrouted(at) === 0) return false;
+  const settleMs = getCountSettleMs({ handlerTimeoutMs: minute, depthLagMs: awsDepthLagMs });
+  const limitMs = getCrashRedeliveryMs(settleMs);
+  return world.net.now() < (decision.acknowledgedAt ?? 0) + limitMs;
 }
 
 async function consumeEverything({ world, note }: Scene, lost: string | undefined): Promise<void> {

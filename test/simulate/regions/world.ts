@@ -80,6 +80,12 @@ export async function createWorld(picks: Picks, lag: DepthLag) {
     consumers.push({ client, queue });
   }
 
+  function countMessages(arnPattern: RegExp): number {
+    const { queues: all } = net.cloud;
+    const arns = all.arns().filter((arn) => arnPattern.test(arn));
+    return arns.flatMap((arn) => all.peek(arn)).length;
+  }
+
   /** Returns the function that ends the outage. */
   function beginOutage(end: () => Promise<void> | void): () => Promise<void> {
     const outage = { start: net.now(), end: Number.POSITIVE_INFINITY };
@@ -121,11 +127,10 @@ export async function createWorld(picks: Picks, lag: DepthLag) {
       });
     },
     /** Counts the messages in the queues that a demoted broker's consumers would read. */
-    countBacklog(at: string): number {
-      const { queues: all } = net.cloud;
-      const arns = all.arns().filter((arn) => new RegExp(`-test-${at}-[qs]-`).test(arn));
-      return arns.flatMap((arn) => all.peek(arn)).length;
-    },
+    countBacklog: (at: string): number => countMessages(new RegExp(`-test-${at}-[qs]-`)),
+    /** Counts the messages that a broker has accepted but not routed. */
+    countUnrouted: (at: string): number =>
+      countMessages(new RegExp(`-test-${at}-(sys-ingress|in-)`)),
   };
 }
 
