@@ -71,10 +71,14 @@ export async function promotePlanned(
   requireLink(source, promotion, [...initial.keys()]);
   const current = findPromotionBetween(source.record, promotion.from, promotion.to);
   const isFailback = current && isForced(current) && current.from === promotion.to;
-  if (isFailback) await requireMovedBacklog(target, current, request);
+  const unrouted = isFailback && (await requireMovedBacklog(target, current, request));
   const homeMove = await planHomeMove(pair, promotion);
   const merged = isFailback ? await mergeSubscriptions(network, [target, source], request) : [];
-  const { warning } = addSubscriptions(sumCounts(request.to, request.from, []), merged);
+  const ended = {
+    ...sumCounts(request.to, request.from, []),
+    ...(unrouted && { warning: unrouted }),
+  };
+  const { warning } = addSubscriptions(ended, merged);
   if (promotion === wanted && !request.dryRun)
     await sendOperatorEvent(target, { event: "promotion", promotion });
   const queues = request.dryRun
@@ -160,7 +164,8 @@ export async function endPromotion(
     const actual = current ? `: it is from ${to} to ${from}` : "";
     throw invalidArgument(`there is no promotion from ${from} to ${to}${actual}`);
   }
-  if (isForced(current)) await requireMovedBacklog(source, current, request);
+  const warning = isForced(current) && (await requireMovedBacklog(source, current, request));
+  if (warning) request.onProgress?.({ ...sumCounts(from, to, []), warning });
   const homeMove = await planHomeMove(pair, promotion);
   // A second call can merge the subscriptions that the first one refused.
   const shouldMerge = isForced(current) || (current.isEnded && request.allowRepeats);
@@ -209,22 +214,25 @@ function getSettleMs({ record }: AdminBroker): number {
 /**
  * Until the old primary has moved its backlog, that includes messages which were promoted. Soon
  * after its demotion, the counts may not show them. A zero is therefore read again, once they must.
+ * Returns the warning of `waitForUnrouted`.
  */
 async function requireMovedBacklog(
   primary: AdminBroker,
   forced: Promotion,
   options: WaitOptions & Pick<PromoteRequest, "dryRun">,
-): Promise<void> {
+): Promise<string | undefined> {
   const { dryRun, signal } = options;
   const own = findPromotionBetween(primary.record, forced.from, forced.to);
   const routedAt = Math.max(forced.acknowledgedAt ?? 0, own?.progress?.since ?? 0);
   const settleMs = getSettleMs(primary);
   const waitMs = Math.max(routedAt + settleMs - Date.now(), Math.min(settleMs, rereadMs));
   await requireZeroCounts(primary, forced);
-  if (waitMs <= 0 || dryRun) return;
+  if (waitMs <= 0 || dryRun) return undefined;
   await sleep(waitMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
-  await waitForUnrouted(primary, forced, routedAt + getCrashRedeliveryMs(settleMs), options);
+  const redeliveredAt = routedAt + getCrashRedeliveryMs(settleMs);
+  const warning = await waitForUnrouted(primary, forced, redeliveredAt, options);
   await requireZeroCounts(primary, forced);
+  return warning;
 }
 
 async function requireZeroCounts(primary: AdminBroker, forced: Promotion): Promise<void> {

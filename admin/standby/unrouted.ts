@@ -13,22 +13,25 @@ const pollIntervalMs = 500;
 /**
  * Waits for the messages that an old primary has accepted but not routed. SQS hides those of a
  * crashed invocation for minutes, and the standby may have recovered them. New traffic can keep the
- * counts above zero, so the wait also ends at `redeliveredAt`.
+ * counts above zero, so the wait also ends at `redeliveredAt`. It then returns a warning if any
+ * messages are left.
  */
 export async function waitForUnrouted(
   primary: AdminBroker,
   { from, to }: Promotion,
   redeliveredAt: number,
   { signal, onProgress }: WaitOptions,
-): Promise<void> {
+): Promise<string | undefined> {
   const queues = listIntakeQueues(primary);
   let emptiness: Emptiness = "busy";
   let hasReported = false;
-  while (Date.now() < redeliveredAt) {
+  while (true) {
     const readings = await Promise.all(queues.map((queue) => readQueue(primary, queue)));
-    const isZero = readings.every(({ depth }) => depth.waiting + depth.inFlight === 0);
+    const left = readings.reduce((sum, { depth }) => sum + depth.waiting + depth.inFlight, 0);
+    const isZero = left === 0;
     emptiness = addReading(emptiness, isZero);
-    if (emptiness === "empty") return;
+    if (emptiness === "empty") return undefined;
+    if (Date.now() >= redeliveredAt) return isZero ? undefined : describeUnrouted(from, left);
     if (!isZero && !hasReported) {
       const limit = new Date(redeliveredAt).toISOString();
       const waitingFor = `broker ${from} to route its earlier messages, until ${limit} at most`;
@@ -37,6 +40,13 @@ export async function waitForUnrouted(
     }
     await sleep(pollIntervalMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
   }
+}
+
+function describeUnrouted(broker: string, messages: number): string {
+  return (
+    `broker ${broker} has not routed about ${messages} of its messages yet. That is normal while ` +
+    "producers send to it. If one is older than the promotion, it can arrive twice."
+  );
 }
 
 function listIntakeQueues({ config, addresses: { own } }: AdminBroker): QueueEndpoint[] {

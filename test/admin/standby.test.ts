@@ -73,6 +73,8 @@ interface Scene {
   /** Until this long after the start, every count is zero. */
   lagMs?: number;
   countSettleMs?: number;
+  /** The end of the name of a queue whose count fails. */
+  unreadable?: string;
   /** The successive counts of the queue `orders` at us. */
   readings?: number[];
   promotion?: Promotion;
@@ -92,6 +94,8 @@ function setUp(scene: Scene) {
   async function respond({ QueueUrl, MessageBody, Entries = [] }: SqsInput) {
     const body = MessageBody ?? Entries[0]?.MessageBody;
     if (body === undefined) {
+      if (scene.unreadable && QueueUrl.endsWith(scene.unreadable))
+        throw new Error("SQS is unavailable");
       if (scene.readings && QueueUrl.endsWith("us-q-orders"))
         return { Attributes: { ApproximateNumberOfMessages: String(scene.readings.shift()) } };
       if (Date.now() < countsFrom) return { Attributes: {} };
@@ -415,15 +419,35 @@ describe("endPromotion", () => {
       expect(decisions[0]).toMatchObject({ isEnded: true });
     });
 
-    test("does not wait once SQS has redelivered the earlier messages", async () => {
+    const setUpLate = (messages: number) =>
+      setUp({ input, promotion, depths: { [queue]: messages }, countSettleMs: 10 });
+    const unrouted = expect.stringContaining("us has not routed about 2 of its messages");
+
+    test.for([
+      [2, [unrouted]],
+      [0, []],
+    ] as const)("ends after the time limit, and warns of %i messages", async ([left, expected]) => {
+      const { admin, decisions } = setUpLate(left);
+      const warnings: unknown[] = [];
+      await admin.endPromotion({ ...pair, onProgress: ({ warning }) => warnings.push(warning) });
+      expect(warnings.filter(Boolean)).toEqual(expected);
+      expect(decisions[0]).toMatchObject({ isEnded: true });
+    });
+
+    test("a failback after the time limit warns too", async () => {
+      const result = await setUpLate(2).admin.promote({ from: "eu", to: "us", planned: true });
+      expect(result.warning).toEqual(unrouted);
+    });
+
+    test("changes nothing if SQS cannot count it", async () => {
       const { admin, decisions } = setUp({
         input,
         promotion,
-        depths: { [queue]: 1 },
+        unreadable: queue,
         countSettleMs: 10,
       });
-      await admin.endPromotion(pair);
-      expect(decisions[0]).toMatchObject({ isEnded: true });
+      await expect(admin.endPromotion(pair)).rejects.toThrow("SQS is unavailable");
+      expect(decisions).toEqual([promotion]);
     });
   });
 

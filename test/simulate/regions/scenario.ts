@@ -243,7 +243,7 @@ async function endPromotion(scene: Scene, from: string, to: string): Promise<voi
   await world.run(picks.upTo("after the end", 10) * second);
 }
 
-/** Mirrors the admin API's `waitForUnrouted`, with its time limit on AWS. */
+/** Whether `promote --end` on AWS would still wait for unrouted messages. */
 async function awaitsUnrouted(world: World, at: string, peer: string): Promise<boolean> {
   const decision = await readDecision(world, peer, at);
   if (!decision || !isForced(decision) || world.countUnrouted(at) === 0) return false;
