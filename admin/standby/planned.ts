@@ -71,12 +71,13 @@ export async function promotePlanned(
   requireLink(source, promotion, [...initial.keys()]);
   const current = findPromotionBetween(source.record, promotion.from, promotion.to);
   const isFailback = current && isForced(current) && current.from === promotion.to;
-  const unrouted = isFailback && (await requireMovedBacklog(target, current, request));
+  const unroutedWarning =
+    isFailback && (await requireMovedBacklog(network, target, current, request));
   const homeMove = await planHomeMove(pair, promotion);
   const merged = isFailback ? await mergeSubscriptions(network, [target, source], request) : [];
   const ended = {
     ...sumCounts(request.to, request.from, []),
-    ...(unrouted && { warning: unrouted }),
+    ...(unroutedWarning && { warning: unroutedWarning }),
   };
   const { warning } = addSubscriptions(ended, merged);
   if (promotion === wanted && !request.dryRun)
@@ -164,7 +165,8 @@ export async function endPromotion(
     const actual = current ? `: it is from ${to} to ${from}` : "";
     throw invalidArgument(`there is no promotion from ${from} to ${to}${actual}`);
   }
-  const warning = isForced(current) && (await requireMovedBacklog(source, current, request));
+  const warning =
+    isForced(current) && (await requireMovedBacklog(network, source, current, request));
   if (warning) request.onProgress?.({ ...sumCounts(from, to, []), warning });
   const homeMove = await planHomeMove(pair, promotion);
   // A second call can merge the subscriptions that the first one refused.
@@ -217,6 +219,7 @@ function getSettleMs({ record }: AdminBroker): number {
  * Returns the warning of `waitForUnrouted`.
  */
 async function requireMovedBacklog(
+  network: AdminNetwork,
   primary: AdminBroker,
   forced: Promotion,
   options: WaitOptions & Pick<PromoteRequest, "dryRun">,
@@ -227,10 +230,13 @@ async function requireMovedBacklog(
   const settleMs = getSettleMs(primary);
   const waitMs = Math.max(routedAt + settleMs - Date.now(), Math.min(settleMs, rereadMs));
   await requireZeroCounts(primary, forced);
-  if (waitMs <= 0 || dryRun) return undefined;
+  if (waitMs <= 0) return undefined;
+  if (dryRun) return waitForUnrouted(primary, forced, Date.now(), options);
   await sleep(waitMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
   const redeliveredAt = routedAt + getCrashRedeliveryMs(settleMs);
   const warning = await waitForUnrouted(primary, forced, redeliveredAt, options);
+  // This throws if another operator has replaced the promotion during the wait.
+  await findUnconfirmed(network, forced);
   await requireZeroCounts(primary, forced);
   return warning;
 }

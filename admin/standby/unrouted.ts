@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { getQueueEndpoint, type QueueEndpoint } from "../../aws/shared/addresses.ts";
+import { SpanMqError } from "../../client/internal.ts";
 import { hasFifoIngress, listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import type { Promotion } from "../../core/link/promotion.ts";
@@ -20,9 +21,10 @@ export async function waitForUnrouted(
   primary: AdminBroker,
   { from, to }: Promotion,
   redeliveredAt: number,
-  { signal, onProgress }: WaitOptions,
+  { signal, onProgress, timeoutMs = Number.POSITIVE_INFINITY }: WaitOptions,
 ): Promise<string | undefined> {
   const queues = listIntakeQueues(primary);
+  const deadline = Date.now() + timeoutMs;
   let emptiness: Emptiness = "busy";
   let hasReported = false;
   while (true) {
@@ -32,6 +34,12 @@ export async function waitForUnrouted(
     emptiness = addReading(emptiness, isZero);
     if (emptiness === "empty") return undefined;
     if (Date.now() >= redeliveredAt) return isZero ? undefined : describeUnrouted(from, left);
+    if (!isZero && Date.now() >= deadline)
+      throw new SpanMqError(
+        `broker ${from} has not routed its earlier messages, so the promotion continues. ` +
+          "Try again with a longer timeout.",
+        { code: "TIMEOUT" },
+      );
     if (!isZero && !hasReported) {
       const limit = new Date(redeliveredAt).toISOString();
       const waitingFor = `broker ${from} to route its earlier messages, until ${limit} at most`;
@@ -45,7 +53,7 @@ export async function waitForUnrouted(
 function describeUnrouted(broker: string, messages: number): string {
   return (
     `broker ${broker} has not routed about ${messages} of its messages yet. That is normal while ` +
-    "producers send to it. If one is older than the promotion, it can arrive twice."
+    "producers send to it. A message from before the promotion can arrive twice."
   );
 }
 

@@ -38,7 +38,7 @@ export function getCountSettleMs(limits: {
 
 /**
  * Returns a time within which SQS redelivers the messages of a crashed dispatch invocation. SQS
- * hides them for about six handler timeouts. On AWS, `countSettleMs` is a minute longer than one.
+ * hides them for about six handler timeouts. On AWS, `countSettleMs` exceeds the handler timeout.
  */
 export function getCrashRedeliveryMs(countSettleMs: number): number {
   return 6 * countSettleMs;

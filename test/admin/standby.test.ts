@@ -434,8 +434,28 @@ describe("endPromotion", () => {
       expect(decisions[0]).toMatchObject({ isEnded: true });
     });
 
-    test("a failback after the time limit warns too", async () => {
-      const result = await setUpLate(2).admin.promote({ from: "eu", to: "us", planned: true });
+    test("changes nothing if the caller's timeout ends the wait", async () => {
+      const recent = { ...forced, acknowledgedAt: Date.now() - 60_000 };
+      const depths = { [queue]: 1 };
+      const { admin, decisions } = setUp({
+        input,
+        depths,
+        promotion: recent,
+        countSettleMs: 60_000,
+      });
+      await expect(admin.endPromotion({ ...pair, timeoutMs: 1 })).rejects.toMatchObject({
+        code: "TIMEOUT",
+      });
+      expect(decisions).toEqual([recent]);
+    });
+
+    test.for([true, false])("a failback warns too (dry run: %s)", async (dryRun) => {
+      const result = await setUpLate(2).admin.promote({
+        from: "eu",
+        to: "us",
+        planned: true,
+        dryRun,
+      });
       expect(result.warning).toEqual(unrouted);
     });
 
@@ -449,6 +469,19 @@ describe("endPromotion", () => {
       await expect(admin.endPromotion(pair)).rejects.toThrow("SQS is unavailable");
       expect(decisions).toEqual([promotion]);
     });
+  });
+
+  test("is refused if another decision arrives during the wait", async () => {
+    const depths = { "us-sys-ingress": 1 };
+    const recent = { ...forced, acknowledgedAt: Date.now() - 60_000 };
+    const { admin, decisions } = setUp({ depths, promotion: recent, countSettleMs: 60_000 });
+    const later = { ...recent, epoch: recent.epoch + 1 };
+    const onProgress = () => {
+      decisions[0] = later;
+      depths["us-sys-ingress"] = 0;
+    };
+    await expect(admin.endPromotion({ ...pair, onProgress })).rejects.toThrow("a later decision");
+    expect(decisions).toEqual([later]);
   });
 
   test("ends a promotion whose old primary is empty, and can be repeated", async () => {
