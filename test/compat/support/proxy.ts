@@ -1,4 +1,4 @@
-import type { HttpRequest } from "../../support/hostile/call.ts";
+import type { CallResponse, HttpRequest } from "../../support/hostile/call.ts";
 import { forwardRequest, openGateway } from "../../support/hostile/gateway.ts";
 
 /** One AWS request that a handler or a client made. */
@@ -23,13 +23,19 @@ export async function startProxy(
   endpoints: Readonly<Record<string, string>>,
   intercept: (call: Call) => Promise<Reply | undefined>,
 ): Promise<{ readonly url: string; stop(): Promise<void> }> {
-  const { address, stop } = await openGateway(async (request, signal) => {
+  async function respond(request: HttpRequest, signal: AbortSignal): Promise<CallResponse> {
     const call = parseCall(request);
     const reply = await intercept(call);
     const headers = { "content-type": "application/x-amz-json-1.0" };
     if (reply) return { status: reply.status, headers, body: JSON.stringify(reply.body) };
     const body = call.service === "sns" ? request.body : JSON.stringify(call.input);
     return forwardRequest(endpoints[call.service] ?? "", { ...request, body }, signal);
+  }
+
+  const { address, stop } = await openGateway(async (request, signal) => {
+    const response = await respond(request, signal);
+    // Node dates a response by the real clock. The SDK would see clock skew, and retry rejections.
+    return { ...response, headers: { ...response.headers, date: new Date().toUTCString() } };
   });
   return { url: address, stop };
 }
