@@ -2,6 +2,7 @@ import type { NetworkConnector } from "../config/broker-config.ts";
 import type { DestinationKind } from "../destination/destination.ts";
 import { groupBy } from "../group-by.ts";
 import type { DemandGroup } from "./demand.ts";
+import { getGroupSelector } from "./publish.ts";
 import { compareByRoute } from "./remote.ts";
 import { coversSelectors, mergeSelectors, withSelectors } from "./selectors.ts";
 
@@ -31,13 +32,25 @@ export function foldDemand(
   const isFoldable = (group: DemandGroup): boolean =>
     kind === "topic" || group.path.length === 1 || connector.conduitNetworkQueueSubscriptions;
   const folded = effectiveGroups.filter(isFoldable).toSorted(byPriority);
-  const union = mergeSelectors(folded);
+  const union = mergeSelectors(
+    folded.map((group, index) => (index === 0 ? group : withOwnSelector(group))),
+  );
   return [
     ...folded.map((group, index) =>
       index === 0 ? { ...withSelectors(group, union), count: 1 } : { ...group, count: 0 },
     ),
     ...effectiveGroups.filter((group) => !isFoldable(group)),
   ];
+}
+
+/**
+ * Removes the selectors that earlier conduits added to a group. Loop detection checks only a
+ * group's path. A selector that moved from group to group could therefore circle a ring of brokers
+ * forever, after its consumer has left.
+ */
+function withOwnSelector(group: DemandGroup): DemandGroup {
+  const selector = getGroupSelector(group.group);
+  return selector === undefined ? group : withSelectors(group, [selector]);
 }
 
 function byPriority(a: DemandGroup, b: DemandGroup): number {

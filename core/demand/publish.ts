@@ -114,6 +114,11 @@ function buildGroupId({
   return [`${prefix}priority ${priority}`, ...selectors].join(" where ");
 }
 
+/** Reads the selector of a group's own consumers from the group's id. */
+export function getGroupSelector(groupId: string): string | undefined {
+  return / where (.*)/s.exec(groupId)?.[1];
+}
+
 /**
  * Withdrawn demand is kept as an empty record, so that it supersedes copies still in transit. It
  * may be deleted after a day, once peers have been notified (`announced`). The version serves as

@@ -22,6 +22,8 @@ export interface Route {
   readonly count: number;
   /** A message must match one of these selectors. If absent, every message matches. */
   readonly selectors?: readonly string[];
+  /** The selector of the group's own consumers, which conduits do not change. */
+  readonly own?: Pick<Route, "selectors">;
   /** The demand persists while no client is connected. */
   readonly durable?: true;
   /** When the group's last client disconnected. Absent while any is connected. */
@@ -88,7 +90,10 @@ function ownRoutes({ consumers }: Snapshot, at: string, key: string): Route[] {
     path: [],
     priority: members[0]?.priority ?? 0,
     count: members.length,
-    ...(members[0]?.selector !== undefined && { selectors: [members[0].selector] }),
+    ...(members[0]?.selector !== undefined && {
+      selectors: [members[0].selector],
+      own: { selectors: [members[0].selector] },
+    }),
     ...(members[0]?.durable && { durable: true as const, ...offline(members) }),
   }));
 }
@@ -258,8 +263,10 @@ function mergeConduit(
     modelLink.conduitSubscriptions &&
     (kind === "topic" || path.length === 1 || modelLink.conduitNetworkQueueSubscriptions);
   const [first, ...others] = routes.filter(isMerged).toSorted(byRank);
+  // A route contributes its consumers' selector, and none that an earlier conduit added to it.
+  const added = others.map((route) => withSelectors(route, route.own ?? {}));
   return [
-    ...(first ? [{ ...withSelectors(first, unionOf([first, ...others])), count: 1 }] : []),
+    ...(first ? [{ ...withSelectors(first, unionOf([first, ...added])), count: 1 }] : []),
     ...others.map((route) => ({ ...route, count: 0 })),
     ...routes.filter((route) => !isMerged(route)),
   ];
