@@ -2,9 +2,12 @@ import type { NetworkConnector } from "../config/broker-config.ts";
 import type { DestinationKind } from "../destination/destination.ts";
 import { groupBy } from "../group-by.ts";
 import type { DemandGroup } from "./demand.ts";
-import { getGroupSelector } from "./publish.ts";
+import { parseOwnSelector } from "./publish.ts";
 import { compareByRoute } from "./remote.ts";
 import { coversSelectors, mergeSelectors, withSelectors } from "./selectors.ts";
+
+/** Whether this broker routes by the demand, or passes it on to its peers. */
+export type DemandUse = "routing" | "publishing";
 
 /**
  * Applies ActiveMQ's `conduitSubscriptions`, which makes many remote consumers count as one. This
@@ -16,12 +19,14 @@ import { coversSelectors, mergeSelectors, withSelectors } from "./selectors.ts";
  * dropped, as in ActiveMQ.
  *
  * The result keeps every group, so that other brokers can still check each path. The first folded
- * group gets count 1 and the union of the selectors. The other folded groups get count 0.
+ * group gets count 1 and the union of the selectors. The other folded groups get count 0. A
+ * published union takes only their own selectors.
  */
 export function foldDemand(
   connector: NetworkConnector,
   groups: readonly DemandGroup[],
   kind: DestinationKind,
+  use: DemandUse = "routing",
 ): DemandGroup[] {
   if (!connector.conduitSubscriptions) return [...groups];
   const effectiveGroups =
@@ -32,8 +37,11 @@ export function foldDemand(
   const isFoldable = (group: DemandGroup): boolean =>
     kind === "topic" || group.path.length === 1 || connector.conduitNetworkQueueSubscriptions;
   const folded = effectiveGroups.filter(isFoldable).toSorted(byPriority);
+  // The first group keeps all its selectors, because they stay on the same path.
   const union = mergeSelectors(
-    folded.map((group, index) => (index === 0 ? group : withOwnSelector(group))),
+    folded.map((group, index) =>
+      use === "publishing" && index > 0 ? withOwnSelector(group) : group,
+    ),
   );
   return [
     ...folded.map((group, index) =>
@@ -49,7 +57,7 @@ export function foldDemand(
  * forever, after its consumer has left.
  */
 function withOwnSelector(group: DemandGroup): DemandGroup {
-  const selector = getGroupSelector(group.group);
+  const selector = parseOwnSelector(group.group);
   return selector === undefined ? group : withSelectors(group, [selector]);
 }
 
@@ -71,7 +79,8 @@ export function computeLinkShares(folded: readonly DemandGroup[]): readonly Link
     return createShare(groups, weight);
   });
   // A group with count 0 relies on a counted group to attract its messages. That group may have
-  // been removed as a duplicate route or a loop. The groups left behind then count as one consumer.
+  // been removed as a duplicate route or a loop, or may lack a selector. The groups left behind
+  // then count as one consumer.
   const orphans = folded.filter((group) => group.count === 0 && !coversSelectors(counted, group));
   if (orphans.length > 0) shares.push(createShare(orphans, 1));
   return shares.toSorted((a, b) => b.priority - a.priority);

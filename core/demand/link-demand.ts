@@ -4,7 +4,7 @@ import type { Destination } from "../destination/destination.ts";
 import { isFifo } from "../destination/fifo.ts";
 import { groupBy } from "../group-by.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
-import { foldDemand } from "./conduit.ts";
+import { type DemandUse, foldDemand } from "./conduit.ts";
 import type { DemandGroup } from "./demand.ts";
 import { evaluateRemoteDemand, keepShortestPaths } from "./remote.ts";
 import { type LinkDemand, suppressDuplicates } from "./suppress.ts";
@@ -31,6 +31,7 @@ export function computeLinkDemand(
   self: BrokerId,
   destination: Destination,
   sources: readonly LinkSource[],
+  use: DemandUse = "routing",
 ): ReadonlyMap<LinkId, readonly DemandGroup[]> {
   const permitted = sources.filter(({ connector }) =>
     isPermitted(getConnectorFilter(connector), destination),
@@ -41,7 +42,7 @@ export function computeLinkDemand(
   const demandByLink = new Map<LinkId, readonly DemandGroup[]>();
   for (const [connector, linkDemands] of byConnector) {
     const groups = linkDemands.map(({ group }) => group);
-    demandByLink.set(connector.link, foldDemand(connector, groups, destination.kind));
+    demandByLink.set(connector.link, foldDemand(connector, groups, destination.kind, use));
   }
   return demandByLink;
 }

@@ -104,6 +104,7 @@ function computeDurability(durables: readonly PresenceRecord[], now: number): Du
   return lastLeaseEnd > now ? {} : { offlineSince: lastLeaseEnd };
 }
 
+/** The selector must stay last, because peers parse it. */
 function buildGroupId({
   priority,
   selectors = [],
@@ -115,7 +116,7 @@ function buildGroupId({
 }
 
 /** Reads the selector of a group's own consumers from the group's id. */
-export function getGroupSelector(groupId: string): string | undefined {
+export function parseOwnSelector(groupId: string): string | undefined {
   return / where (.*)/s.exec(groupId)?.[1];
 }
 

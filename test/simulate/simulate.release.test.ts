@@ -21,3 +21,7 @@ test("a handover whose count falls once takes longer than ten minutes, and then 
 test("a stalled link takes its messages again once its breaker has closed", async () => {
   expect((await simulateRuns(1, 59463)).broken).toEqual([]);
 });
+
+test("a ring of brokers forgets the selector of a subscriber that has left", async () => {
+  expect((await simulateRuns(1, 108302)).broken).toEqual([]);
+});

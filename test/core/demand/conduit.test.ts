@@ -176,6 +176,18 @@ describe("a link counts as", () => {
       ],
     },
     {
+      rule: "one consumer if an earlier conduit added a selector to a merged group",
+      connector: networkConduit,
+      groups: [x(), aGroup("cb", { group: "priority 0 where y", selectors: ["y", "z"] })],
+      shares: [[1, "x|y|z"]],
+    },
+    {
+      rule: "one unfiltered consumer if an earlier conduit ignored a merged group's selector",
+      connector: networkConduit,
+      groups: [x(), aGroup("cb", { group: "priority 0 where y" })],
+      shares: [[1, undefined]],
+    },
+    {
       rule: "one unfiltered consumer above 64 selectors",
       connector: conduit,
       groups: many,

@@ -30,7 +30,7 @@ function propagate(
           groups: published[connector.to] ?? [],
           isStatic: false,
         }));
-      const remote = computeLinkDemand(broker, toDestination(destination), sources);
+      const remote = computeLinkDemand(broker, toDestination(destination), sources, "publishing");
       const local = consumers.filter(({ origin }) => origin === broker);
       published[broker] = [...local, ...[...remote.values()].flat()];
     }
@@ -62,7 +62,7 @@ test.for([
   expect(after).toEqual(propagate(links, destination, [staying]));
 });
 
-test("a conduit requests messages for a merged subscriber that is beyond the next consumerTTL", () => {
+test("a conduit publishes the selector of a subscriber that it merged, one hop past consumerTTL", () => {
   const links = ["ab", "bc", "cd"].map(([from = "", to = ""]) =>
     aLinkFrom(from, to, { consumerTTL: 2 }),
   );

@@ -63,6 +63,7 @@ function propagateDemand(
       if (!publishesDemand || !(isPattern(key) || mayExist(snapshot, id, key)))
         return [`${id} ${key}`, []];
       const served = serve(snapshot, id, key, {
+        isPublished: true,
         heard: ({ to }) => published(to, key),
         isAlways: (modelLink) => modelLink.staticallyIncludedDestinations.includes(key),
         mayHear: (modelLink) => listens(modelLink, key) && permits(modelLink, key),
@@ -106,6 +107,8 @@ function offline(durables: readonly Consumer[]): Pick<Route, "offlineSince"> {
 }
 
 interface DemandSources {
+  /** The broker passes the result on to its peers. */
+  readonly isPublished?: boolean;
   readonly heard: (modelLink: Link) => readonly Route[];
   readonly isAlways: (modelLink: Link) => boolean;
   readonly mayHear: (modelLink: Link) => boolean;
@@ -116,7 +119,7 @@ function serve(
   { links }: Snapshot,
   at: string,
   key: string,
-  { heard, isAlways, mayHear }: DemandSources,
+  { heard, isAlways, mayHear, isPublished = false }: DemandSources,
 ): Served {
   const permitted = links.filter((modelLink) => modelLink.from === at && permits(modelLink, key));
   const routes = permitted.flatMap((modelLink) => {
@@ -184,6 +187,7 @@ function serve(
         modelLink,
         kind,
         members.map(({ route }) => route),
+        isPublished,
       ),
     ]),
   );
@@ -255,6 +259,7 @@ function mergeConduit(
   modelLink: Link,
   kind: "queue" | "topic",
   all: readonly Route[],
+  isPublished: boolean,
 ): readonly Route[] {
   const ignoresSelectors =
     modelLink.conduitSubscriptions && modelLink.conduitSelectors === "ignore";
@@ -263,8 +268,8 @@ function mergeConduit(
     modelLink.conduitSubscriptions &&
     (kind === "topic" || path.length === 1 || modelLink.conduitNetworkQueueSubscriptions);
   const [first, ...others] = routes.filter(isMerged).toSorted(byRank);
-  // A route contributes its consumers' selector, and none that an earlier conduit added to it.
-  const added = others.map((route) => withSelectors(route, route.own ?? {}));
+  // A published conduit omits the selectors that earlier conduits added to the other routes.
+  const added = isPublished ? others.map((route) => withSelectors(route, route.own ?? {})) : others;
   return [
     ...(first ? [{ ...withSelectors(first, unionOf([first, ...added])), count: 1 }] : []),
     ...others.map((route) => ({ ...route, count: 0 })),

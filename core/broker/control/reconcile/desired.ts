@@ -259,7 +259,8 @@ export function computePublishedDemand(
   const local = findOwnDemotion(snapshot)
     ? []
     : exactPresence.filter((presence) => isActive(presence, now));
-  const remote = computeLinkDemand(config.broker, destination, listLinkSources(snapshot, "exact"));
+  const sources = listLinkSources(snapshot, "exact");
+  const remote = computeLinkDemand(config.broker, destination, sources, "publishing");
   return [
     ...computeLocalDemand(config.broker, local, now),
     ...(virtual ? computeVirtualDemand(config.broker, virtual.consumers, now) : []),
