@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
+import { chain, mesh, pair } from "../../support/simulator/topologies.ts";
 import { findViolations } from "../invariants.ts";
 import { runTakeoverScenario } from "./takeover-scenario.ts";
 
@@ -21,4 +22,22 @@ test.for([
   const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed));
   expect(findViolations(result)).toEqual([]);
   expect(result.order?.[cause]).toMatchObject(count);
+});
+
+/** Counts the reorderings that other runs would permit. */
+async function countOvertakenAtOneBroker(seed: number, ways: string) {
+  const fixed = { ways, hasOneConsumingBroker: true };
+  const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed), fixed);
+  expect(findViolations(result)).toEqual([]);
+  return Object.values(result.order ?? {}).reduce((sum, count) => sum + count.messagesOvertaken, 0);
+}
+
+const seeds = Array.from({ length: 50 }, (_, index) => index + 1);
+
+test.for(seeds)("default consumers at one broker keep the order, seed %i", async (seed) => {
+  for (const ways of [pair, chain(3)]) expect(await countOvertakenAtOneBroker(seed, ways)).toBe(0);
+});
+
+test("a second route to the consumers' broker can reorder a group", async () => {
+  expect(await countOvertakenAtOneBroker(48, mesh(3))).toBeGreaterThan(0);
 });

@@ -29,6 +29,13 @@ const minute = 60 * second;
 const consumerStyles = ["exclusive", "exclusive", "balanced", "ranked", "shared"] as const;
 const actions = ["send", "send", "join", "join", "close", "close", "crash", "hush", "cut"] as const;
 
+/** Choices that the seed makes unless a test fixes them. */
+interface FixedChoices {
+  readonly ways?: string;
+  /** Gives all consumers default options, and connects them to one broker. */
+  readonly hasOneConsumingBroker?: boolean;
+}
+
 /**
  * Moves the groups of one FIFO queue between slow consumers, under seeded random faults. Producers
  * send bursts of one group throughout, which cross links as packs.
@@ -37,6 +44,7 @@ export async function runTakeoverScenario(
   seed: number,
   wrapFaults: FaultWrapper = (disturbance) => disturbance,
   lag: DepthLag = {},
+  fixed: FixedChoices = {},
 ): Promise<ScenarioResult> {
   const draw = createSeededRandom(seed);
   const pick = <T>(row: string, choices: readonly T[]): T =>
@@ -46,10 +54,12 @@ export async function runTakeoverScenario(
   const ledger = createLedger();
   const cell = pick("cell", takeoverCells);
   const queue = `queue://${getDestinationName(cell)}`;
-  const ways = pick("ways", [pair, pair, chain(3), mesh(3)]);
+  const ways = fixed.ways ?? pick("ways", [pair, pair, chain(3), mesh(3)]);
   const ids = [..."abc"].filter((id) => ways.includes(id));
   const producers = [pick("producer", ids), pick("producer", ids)];
-  const style = upTo("default style", 4) === 1 ? "default" : pick("style", consumerStyles);
+  const onlyBroker = fixed.hasOneConsumingBroker ? pick("only", ids) : undefined;
+  const style =
+    onlyBroker || upTo("default style", 4) === 1 ? "default" : pick("style", consumerStyles);
 
   const clock = { now: () => 0 };
   const now = () => clock.now();
@@ -83,7 +93,7 @@ export async function runTakeoverScenario(
     };
     // Consumers of the shared queue also read its backlog, so only one runs at a time.
     if (style === "shared") await end(consumers.pop(), "close");
-    const at = pick("joins at", ids);
+    const at = onlyBroker ?? pick("joins at", ids);
     if (style === "shared")
       ledger.mayOvertake("uncounted backlog", listUncountedBacklog(net, at, queue));
     const client = net.connect(at);
