@@ -24,7 +24,7 @@ test.for([
   expect(result.order?.[cause]).toMatchObject(count);
 });
 
-/** Counts the reorderings that other runs would permit. */
+/** Counts messages delivered out of order, even if a known race explains them. */
 async function countOvertakenAtOneBroker(seed: number, ways: string) {
   const fixed = { ways, hasOneConsumingBroker: true };
   const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed), fixed);

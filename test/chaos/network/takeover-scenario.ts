@@ -29,7 +29,7 @@ const minute = 60 * second;
 const consumerStyles = ["exclusive", "exclusive", "balanced", "ranked", "shared"] as const;
 const actions = ["send", "send", "join", "join", "close", "close", "crash", "hush", "cut"] as const;
 
-/** Choices that the seed makes unless a test fixes them. */
+/** Overrides for scenario settings that are otherwise chosen at random. */
 interface FixedChoices {
   readonly ways?: string;
   /** Gives all consumers default options, and connects them to one broker. */
