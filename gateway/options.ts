@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import * as z from "zod";
 import { parseOptions } from "../bridge/parse-options.ts";
 import type { BrokerOptions } from "../client/index.ts";
-import { SpanMqError } from "../client/internal.ts";
+import { invalidArgument } from "../client/internal.ts";
 import { booleanSchema, integerSchema } from "../core/config/schema/values.ts";
 import { defaultLimits, type GatewayLimits } from "./limits.ts";
 import { type GatewayUser, usersSchema } from "./users.ts";
@@ -93,11 +93,11 @@ export function parseGatewayOptions(options: GatewayOptions) {
   const { port, users, tls, allowPlaintext, ...settings } = parseOwnOptions(options);
   const { host } = settings;
   if (!isLoopback(host) && !users)
-    throw invalidOption(
+    throw invalidArgument(
       `other machines can reach ${host}, so clients must log in: set \`users\` (--users-file)`,
     );
   if (!isLoopback(host) && !tls && !allowPlaintext)
-    throw invalidOption(
+    throw invalidArgument(
       `other machines can reach ${host}, so passwords need TLS: set \`tls\` (--tls-cert and ` +
         "--tls-key), or `allowPlaintext` (--allow-plaintext) if the network encrypts them",
     );
@@ -112,7 +112,7 @@ export function parseAccess(
 ): Pick<ListenerSettings, "users" | "secureContext"> {
   const { users, tls } = parseOwnOptions(access);
   if ((users && !current.users) || (tls && !current.secureContext))
-    throw invalidOption(
+    throw invalidArgument(
       "a gateway that started without `users` or `tls` needs a restart to add them",
     );
   return { users, secureContext: tls && loadCertificate(tls) };
@@ -123,7 +123,7 @@ function parseOwnOptions(options: Partial<GatewayOptions>): z.output<typeof opti
   try {
     return parseOptions(optionsSchema, Object.fromEntries(own), otherKeys);
   } catch (error) {
-    throw invalidOption((error as Error).message);
+    throw invalidArgument((error as Error).message);
   }
 }
 
@@ -150,12 +150,8 @@ function loadCertificate({ cert, key }: NonNullable<GatewayOptions["tls"]>): Sec
     if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return context;
     throw new Error("the key belongs to another certificate");
   } catch (error) {
-    throw invalidOption(
+    throw invalidArgument(
       `\`tls\` needs a certificate and its unencrypted key (${(error as Error).message})`,
     );
   }
-}
-
-function invalidOption(message: string): SpanMqError {
-  return new SpanMqError(message, { code: "INVALID_ARGUMENT" });
 }

@@ -1,4 +1,5 @@
 import { types } from "node:util";
+import { describeFailure } from "../../core/error-text.ts";
 import { toXmlSafeJson } from "../../core/message/wire/text.ts";
 import { SpanMqError } from "../shared/errors.ts";
 
@@ -28,7 +29,7 @@ export function serializeBody(body: unknown): string | Uint8Array {
   } catch (cause) {
     if (cause instanceof SpanMqError) throw cause;
     // A cycle, too much nesting, or a getter or `toJSON` that threw.
-    throw notJsonError(cause instanceof Error ? cause.message : String(cause), { cause });
+    throw notJsonError(describeFailure(cause), { cause });
   }
 }
 

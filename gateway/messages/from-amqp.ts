@@ -24,6 +24,7 @@ import {
   toDestination,
   toDestinationKey,
 } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { BridgeMessage } from "../../core/jms-bridge/runner/message.ts";
 import type { Body } from "../../core/message/message.ts";
 import { delayAnnotation, timeAnnotation } from "../../core/message/schedule-properties.ts";
@@ -55,7 +56,7 @@ export function fromAmqpMessage(bytes: Buffer, addresses: AddressMap): OutgoingM
   try {
     return convert(readSections(bytes), addresses);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = describeFailure(cause);
     throw new SpanMqError(`The gateway cannot accept the AMQP message. ${reason}`, {
       code: "INVALID_MESSAGE",
       cause,

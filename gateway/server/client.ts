@@ -6,6 +6,7 @@ import {
   receiveUndecoded,
   stopHeartbeats,
 } from "../../bridge/providers/amqp/rhea-internals.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import type { Budget } from "../budget.ts";
 import type { Peer } from "../contract.ts";
 import type { GatewayLimits } from "../limits.ts";
@@ -194,6 +195,6 @@ export class Client {
 
 /** rhea throws plain errors for frames that it cannot decode or that come out of turn. */
 function toViolation(error: unknown): Violation {
-  const reason = (error instanceof Error ? error.message : String(error)).slice(0, 200);
+  const reason = describeFailure(error).slice(0, 200);
   return new Violation("amqp:not-allowed", `the gateway could not handle a frame: ${reason}`);
 }

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { describeFailure } from "../../core/error-text.ts";
 import { evaluate, type References } from "./evaluate.ts";
 import { findResourceType, getFamilyFile } from "./families.ts";
 import { TemplateFault } from "./fault.ts";
@@ -42,10 +43,7 @@ async function createResource(
       throw templateError(`${describePropertyErrors(type, cause)}: see ${getFamilyFile(type)}`, {
         cause,
       });
-    throw templateError(
-      `${type} could not be created: ${cause instanceof Error ? cause.message : String(cause)}`,
-      { cause },
-    );
+    throw templateError(`${type} could not be created: ${describeFailure(cause)}`, { cause });
   }
 }
 

@@ -1,4 +1,5 @@
 import { mapSelected } from "../../delivery/map-selected.ts";
+import { describeFailure } from "../../error-text.ts";
 import { RouteClaims, type RouteVerdict } from "../route-claims.ts";
 import type { BridgeDelivery } from "./deliver.ts";
 import { type TransferOutcome, toDropped, toRetry } from "./outcome.ts";
@@ -24,7 +25,7 @@ export async function deliverToSharedTarget(
       (origins) => claims.claim(origins, now),
     );
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = describeFailure(error);
     return deliveries.map((delivery) => ({ ...toRetry(delivery, "target-silent"), why }));
   }
   const skipped = deliveries.map((delivery, index) => toSkipped(delivery, verdicts[index]));

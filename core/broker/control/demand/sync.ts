@@ -6,6 +6,7 @@ import {
 import type { DemandRecord, RemoteDemandRecord } from "../../../demand/demand.ts";
 import { findChangedBuckets, getDemandBucket } from "../../../demand/publish.ts";
 import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
+import { describeFailure } from "../../../error-text.ts";
 import type { LinkId } from "../../../ids.ts";
 import { acceptsDemandFor } from "../../../link/advisory-filter.ts";
 import { isPeerUnavailable } from "../../../link/link.ts";
@@ -188,7 +189,7 @@ async function readFromPeer<T>(
     return { value: await call };
   } catch (error) {
     return {
-      dropped: `the peer doesn't answer: ${error instanceof Error ? error.message : String(error)}`,
+      dropped: `the peer doesn't answer: ${describeFailure(error)}`,
     };
   }
 }
