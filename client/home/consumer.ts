@@ -17,7 +17,7 @@ export const homeCheckIntervalMs = 2_000;
 /** A failed region delays a check, `consume` or `close` by this long. */
 const callTimeoutMs = 5_000;
 /** By then, the other consumers have seen a new owner's lease. */
-const takeoverMs = homeCheckIntervalMs + 1_000;
+const ownerChangeMs = homeCheckIntervalMs + 1_000;
 
 interface HomeConsumerRequest {
   /** The context of the application's own connection. */
@@ -162,7 +162,7 @@ export class HomeConsumer {
     const spec = { id: "c1", destination, priority: 0 };
     const started = registry.addSpec(spec, handle, pollOptions).then(
       () => {
-        poller.readyAt = Date.now() + (exclusive ? takeoverMs : 0);
+        poller.readyAt = Date.now() + (exclusive ? ownerChangeMs : 0);
       },
       (error: Error) => {
         if (this.#poller !== poller) return;

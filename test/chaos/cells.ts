@@ -21,8 +21,10 @@ function combineCells(paths: readonly string[], modes: readonly Mode[]): Cell[] 
 
 export const networkCells = combineCells(networkPaths, networkModes);
 export const orderedCells = combineCells(orderedPaths, networkModes);
-/** A FIFO queue whose groups change their consumer. */
-export const takeoverCells = combineCells(["fifo-takeover"], networkModes);
+/**
+ * A FIFO queue whose groups change their consumer. Renaming the cell could change what seeds do.
+ */
+export const handoverCells = combineCells(["fifo-takeover"], networkModes);
 export const bridgeCells = combineCells(bridgePaths, bridgeModes);
 /** A mesh of bridges uses route claims or fixed routes. */
 export const meshCells = combineCells(
@@ -33,7 +35,7 @@ export const meshCells = combineCells(
 const names: readonly Cell[] = [
   ...networkCells,
   ...orderedCells,
-  ...takeoverCells,
+  ...handoverCells,
   ...bridgeCells,
   ...meshCells,
 ];

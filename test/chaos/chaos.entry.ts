@@ -18,14 +18,14 @@ test/chaos/windows.ts lists the permitted causes of duplicates.
 
 Prints a JSON report. Exits with code 1 if an invariant is violated. With at least ${fullCoverageRuns}
 runs, also exits with code 1 if an expected combination of fault,
-port and path never occurred. FIFO packs and takeovers must occur within ${fifoCoverageRuns} runs.
+port and path never occurred. FIFO packs and handovers must occur within ${fifoCoverageRuns} runs.
 
-A takeover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
+A handover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
 it cannot keep the order, only the messages that are then under way may be overtaken. The report's
 "order" counts risks and actual reorderings by cause, including the causes that no broker reports.
 Exits with code 1 if a count is above its ceiling in test/chaos/order-ceilings.ts.
 
-  --runs N      number of runs, each with a network, takeover, bridge and mesh scenario
+  --runs N      number of runs, each with a network, handover, bridge and mesh scenario
                 (default: 300)
   --kind order  run only the order scenario, which exempts no message from the order check.
                 Every third seed has a FIFO topic, and the others a FIFO queue with a home.

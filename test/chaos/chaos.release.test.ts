@@ -5,8 +5,8 @@ import { seed } from "../support/seed.ts";
 import { type Disturbance, noDisturbance } from "../support/simulator/disturbance.ts";
 import { type Cell, createBody } from "./cells.ts";
 import { findViolations } from "./invariants.ts";
+import { runHandoverScenario } from "./network/handover-scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
-import { runTakeoverScenario } from "./network/takeover-scenario.ts";
 import { traceMessage } from "./network/trace.ts";
 import { orderCeilings } from "./order-ceilings.ts";
 import { runChaos } from "./run.ts";
@@ -36,11 +36,11 @@ test("FIFO groups stay in order while their consumers change under faults", asyn
   const events = new Set<string>();
   // With the last three seeds, routing to the new consumer during a handover would reorder a group.
   for (const at of [1, 2, 3, 9, 11, 14]) {
-    const result = await runTakeoverScenario(at);
+    const result = await runHandoverScenario(at);
     expect(findViolations(result)).toEqual([]);
     for (const row of result.faultCounts.keys()) events.add(row.split(" × ")[0] ?? "");
   }
-  expect([...events]).toEqual(expect.arrayContaining(["takeover", "pack accepted"]));
+  expect([...events]).toEqual(expect.arrayContaining(["handover", "pack accepted"]));
 });
 
 test("without clock skew, no claim is taken over from a handler that may still be running", async () => {

@@ -3,11 +3,11 @@ import {
   bridgeCells,
   type Cell,
   getMode,
+  handoverCells,
   meshCells,
   type NetworkPath,
   networkCells,
   orderedCells,
-  takeoverCells,
 } from "./cells.ts";
 import { formatCoverageKey } from "./fault-injector.ts";
 
@@ -174,12 +174,12 @@ function listRows(table: typeof faults): readonly string[] {
 
 export const expectedRows = listRows(faults);
 
-/** The number of runs in which FIFO packs and takeovers must have occurred. */
+/** The number of runs in which FIFO packs and handovers must have occurred. */
 export const fifoCoverageRuns = 200;
 export const expectedFifoRows = listRows([
-  ["takeover", ["one broker", "across a link"], takeoverCells],
+  ["handover", ["one broker", "across a link"], handoverCells],
   // Only audited messages are packed.
-  ["pack accepted", ["batch", "pass"], inMode(takeoverCells, "audited")],
-  ["pack in doubt", ["batch"], inMode(takeoverCells, "audited")],
+  ["pack accepted", ["batch", "pass"], inMode(handoverCells, "audited")],
+  ["pack in doubt", ["batch"], inMode(handoverCells, "audited")],
   ["pack accepted", ["batch"], inMode(selectCells("fifo-topic"), "audited")],
 ]);

@@ -17,7 +17,7 @@ export interface ScenarioResult {
   readonly order?: OrderCounts;
 }
 
-export type ScenarioKind = "network" | "takeover" | "bridge" | "mesh";
+export type ScenarioKind = "network" | "handover" | "bridge" | "mesh";
 
 export interface Violation {
   readonly invariant: string;

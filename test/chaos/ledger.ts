@@ -75,7 +75,7 @@ function selectPermittedWindows(
 
 /**
  * Duplicates cannot be bounded in these cells. Bridge resends are not tracked, and topic messages
- * also arrive through SNS retries and through other brokers. After a takeover, each retry can take
+ * also arrive through SNS retries and through other brokers. After a handover, each retry can take
  * another route.
  */
 function hasNoBound(cell: Cell): boolean {

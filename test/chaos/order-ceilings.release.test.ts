@@ -5,7 +5,7 @@ import type { BacklogRecord } from "../../core/ports/queues.ts";
 import { findExceededCeilings } from "../support/histories/order-counts.ts";
 import type { Disturbance } from "../support/simulator/disturbance.ts";
 import { findViolations } from "./invariants.ts";
-import { runTakeoverScenario } from "./network/takeover-scenario.ts";
+import { runHandoverScenario } from "./network/handover-scenario.ts";
 import { orderCeilings } from "./order-ceilings.ts";
 import { buildReport } from "./report.ts";
 
@@ -48,7 +48,7 @@ test("a broker that always reports a risk exceeds the ceiling", async () => {
   const results = [];
   for (const seed of [1, 2, 3, 4])
     results.push(
-      await runTakeoverScenario(seed, (faults, now) => reportRisks(faults, now, Infinity)),
+      await runHandoverScenario(seed, (faults, now) => reportRisks(faults, now, Infinity)),
     );
   expect(findExceededCeilings(buildReport(results).order, results.length, orderCeilings)).toEqual([
     expect.stringContaining("reported: late-drain: runsAtRisk is 4 of 4"),
@@ -56,7 +56,7 @@ test("a broker that always reports a risk exceeds the ceiling", async () => {
 });
 
 test("a report excuses the messages under way, and no message that is sent later", async () => {
-  const result = await runTakeoverScenario(3, (faults, now) =>
+  const result = await runHandoverScenario(3, (faults, now) =>
     reportRisks(swapDeliveries(faults), now, 1),
   );
   expect(result.order?.["reported: late-drain"]?.messagesOvertaken).toBeGreaterThan(0);

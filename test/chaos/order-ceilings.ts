@@ -3,8 +3,9 @@ import type { OrderCeilings } from "../support/histories/order-counts.ts";
 /**
  * The highest percentage of chaos runs in which each cause may occur. Half of the runs have lagging
  * counts. Each figure is a measured share, rounded up to cover the error of the sample.
- * The sample had 4,124 takeover scenarios and 1,139 network scenarios. For "outdated backlog count",
- * it had 600 takeover scenarios, and for "overtaking parked message" 300. "early return" had 500 runs.
+ * The sample had 4,124 handover scenarios and 1,139 network scenarios. For "outdated backlog
+ * count", it had 600 handover scenarios, and for "overtaking parked message" 300. "early return"
+ * had 500 runs.
  */
 export const orderCeilings: OrderCeilings = {
   "reported: abandoned-route": { runsAtRisk: 12.5, runsReordered: 1.8 },

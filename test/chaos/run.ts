@@ -2,11 +2,11 @@ import type { SeedRange } from "../support/histories/workers.ts";
 import { drawDepthLag } from "../support/memory/depth-lag.ts";
 import { runMeshScenario } from "./bridge/mesh.ts";
 import { runBridgeScenario } from "./bridge/scenario.ts";
+import { runHandoverScenario } from "./network/handover-scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
-import { runTakeoverScenario } from "./network/takeover-scenario.ts";
 import { buildReport, emptyReport, mergeReports, type Report } from "./report.ts";
 
-/** Runs a network, takeover, bridge and mesh scenario for each seed, and reports each run. */
+/** Runs a network, handover, bridge and mesh scenario for each seed, and reports each run. */
 export async function runShare(
   { seed, end, step }: SeedRange,
   emit: (run: Report) => void,
@@ -15,7 +15,7 @@ export async function runShare(
     emit(
       buildReport([
         await runNetworkScenario(at, undefined, drawDepthLag(at)),
-        await runTakeoverScenario(at, undefined, drawDepthLag(at)),
+        await runHandoverScenario(at, undefined, drawDepthLag(at)),
         await runBridgeScenario(at),
         await runMeshScenario(at),
       ]),

@@ -24,12 +24,12 @@ import { Refusal } from "../errors.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { canHaveFeed, Feeds, type OpenPrefetcher } from "./feeds.ts";
+import { Predecessors } from "./predecessors.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { ReplyRoutes } from "./reply-routes.ts";
 import { waitForRouting } from "./routing.ts";
 import { Selection } from "./selection.ts";
 import { findSelectionMode, type SelectionMode } from "./selection-mode.ts";
-import { Takeover } from "./takeover.ts";
 
 /** Spring opens a consumer for each receive unless it caches them. The next one reuses the prefetcher. */
 const lingerMs = 2_000;
@@ -69,7 +69,7 @@ interface Closing {
  */
 export class Prefetchers {
   readonly feeds: Feeds;
-  readonly #takeover: Takeover | undefined;
+  readonly #predecessors: Predecessors | undefined;
   readonly #context: ConnectionContext;
   readonly #client: Connection;
   readonly #counts: DeliveryCounts;
@@ -91,7 +91,7 @@ export class Prefetchers {
       onProblem: (problem) => context.onProblem(withoutHandlerStack(problem)),
     };
     this.feeds = new Feeds(this.#context, counts, budget);
-    this.#takeover = gatewayId === undefined ? undefined : new Takeover(context, gatewayId);
+    this.#predecessors = gatewayId === undefined ? undefined : new Predecessors(context, gatewayId);
     this.#client = client;
     this.#counts = counts;
     this.#budget = budget;
@@ -125,7 +125,7 @@ export class Prefetchers {
   async unsubscribe(durable: DurableKey): Promise<void> {
     this.checkUnused(durable);
     await this.stopUnused(durable);
-    await this.#takeover?.release(durable);
+    await this.#predecessors?.release(durable);
     await removeDurable(this.#context, durable);
   }
 
@@ -190,7 +190,7 @@ export class Prefetchers {
     // Each prefetcher is a connection of its own, so that it becomes ready without waiting for others.
     const context = {
       ...this.#context,
-      id: (durable && this.#takeover?.createConnectionId()) ?? createConnectionId(),
+      id: (durable && this.#predecessors?.createConnectionId()) ?? createConnectionId(),
       user: request.user,
       onProblem: (problem: Error) => {
         this.#context.onProblem(problem);
@@ -216,7 +216,8 @@ export class Prefetchers {
       });
     const opened = Promise.resolve(predecessors).then(async () => {
       const subscribe = (): Promise<void> => register(registry, prefetcher, request);
-      if (durable && this.#takeover) await this.#takeover.replace(durable, request, subscribe);
+      if (durable && this.#predecessors)
+        await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
       else await subscribe();
       if (mode !== "correlation-ids")
@@ -246,7 +247,7 @@ export class Prefetchers {
     connection: string,
     durable: DurableKey | undefined,
   ): void {
-    const awaitsRestart = durable?.transient && this.#takeover && this.#isShuttingDown;
+    const awaitsRestart = durable?.transient && this.#predecessors && this.#isShuttingDown;
     const ended = this.#lifetimes
       .run(async () => {
         // Polling must stop before the prefetcher returns its messages, or it would receive them again.

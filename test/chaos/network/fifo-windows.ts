@@ -1,5 +1,5 @@
 import type { SendRequest, SendResult } from "../../../core/ports/send.ts";
-import { findBodies, getCell, getMode, isFifo, isTopic, takeoverCells } from "../cells.ts";
+import { findBodies, getCell, getMode, handoverCells, isFifo, isTopic } from "../cells.ts";
 import type { Ledger } from "../ledger.ts";
 import type { Window } from "../windows.ts";
 import { getBrokerPath, getDuplicateRecipient } from "./message-keys.ts";
@@ -78,7 +78,7 @@ export function trackFifoWindows(ledger: Pick<Ledger, "opened">, now: () => numb
         else if (!isFifo(getCell(body))) ledger.opened(window, [body], reader);
         else if (resendWindows.includes(window)) deferWindow(window, body);
         // Only here can a consumer appear at the queue that a drain has forwarded the message from.
-        else if (takeoverCells.includes(getCell(body))) ledger.opened(window, [body], reader);
+        else if (handoverCells.includes(getCell(body))) ledger.opened(window, [body], reader);
       }
     },
     /** Records a send that was accepted, deduplicated or left in doubt. */

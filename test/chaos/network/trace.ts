@@ -6,15 +6,15 @@ import type { Plan, Target } from "../../../core/routing/plan.ts";
 import { readHeader } from "../../support/header.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
-import { findBodies, getCell, takeoverCells } from "../cells.ts";
+import { findBodies, getCell, handoverCells } from "../cells.ts";
+import { runHandoverScenario } from "./handover-scenario.ts";
 import { runNetworkScenario } from "./scenario.ts";
-import { runTakeoverScenario } from "./takeover-scenario.ts";
 
 /** Traces a message through the seed's scenario, call by call, to explain a loss or duplicate. */
 export async function traceMessage(seed: number, body: string): Promise<readonly string[]> {
   const lines: string[] = [];
-  const runScenario = takeoverCells.includes(getCell(body))
-    ? runTakeoverScenario
+  const runScenario = handoverCells.includes(getCell(body))
+    ? runHandoverScenario
     : runNetworkScenario;
   await runScenario(
     seed,

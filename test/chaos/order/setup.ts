@@ -70,7 +70,7 @@ export function drawSetup(subject: Subject, { pick, chance }: Picks): Setup {
     return networkOf(topology, { networkTTL: ids.length - 1 }, { brokers });
   }
 
-  // The ledger knows that a takeover can bring consumers to a queue from which a drain has sent.
+  // The ledger knows that a handover can bring consumers to a queue from which a drain has sent.
   const path = standby ? "takeover" : subject;
   const cell: Cell = `fifo-${path}.${enableAudit ? "audited" : "unaudited"}`;
   return { subject, destination, cell, topology, ids, links, standby, configure };

@@ -94,7 +94,7 @@ describe("a durable subscription on one broker", () => {
     expect((await subscribe(net, "a")).refused).toEqual([]);
   });
 
-  test("rejects a stale subscriber after a takeover, and is unaffected when that subscriber closes", async () => {
+  test("rejects a stale subscriber after another has replaced it, and is unaffected when that subscriber closes", async () => {
     const net = await createSingleBroker();
     const { client: staleClient } = await subscribe(net, "a");
     staleClient.goSilent();

@@ -12,7 +12,7 @@ const queue = "queue://jobs";
 const exclusive = { exclusive: true } as const;
 const groupIds = bodies("g", 6);
 /** A lease of three minutes, and the tick that notices its end. */
-const takeoverMs = 255_000;
+const ownerExpiryMs = 255_000;
 
 function createNetwork(policy: object = {}): Promise<SimulatedNetwork> {
   const broker = { queues: ["jobs"], destinationPolicies: [{ destination: queue, ...policy }] };
@@ -70,7 +70,7 @@ describe("exclusive consumers", () => {
     const [owner, standby] = [await open(net, "a", exclusive), await open(net, "b", exclusive)];
     owner.goSilent();
     net.send("a", queue, bodies("m", 5));
-    await net.run(takeoverMs);
+    await net.run(ownerExpiryMs);
     expect(count(owner, standby)).toEqual([0, 5]);
     await owner.wake();
     await net.run(5_000);
@@ -146,7 +146,7 @@ describe("message groups", () => {
     (await open(net, "a")).goSilent();
     await sendToGroups(net, [...groupIds, ...groupIds]);
     const heirs = [await open(net, "a"), await open(net, "b")];
-    await net.run(takeoverMs);
+    await net.run(ownerExpiryMs);
     expect(count(...heirs)).toEqual([6, 6]);
     expect(heirs.map((heir) => new Set(heir.bodies()).size)).toEqual([3, 3]);
   });
@@ -180,7 +180,7 @@ test("in the network that init writes, a standby gets messages back from another
   await net.run(5_000);
   await owner.close();
   net.send("us", queue, bodies("in transit", 3));
-  await net.run(takeoverMs);
+  await net.run(ownerExpiryMs);
   expect(count(owner, standby)).toEqual([0, 6]);
 });
 
@@ -193,7 +193,7 @@ test("a queue that leaves the configuration loses its group rows", async () => {
   const client = await open(net, "a");
   await sendToGroups(net);
   await client.close();
-  await net.run(takeoverMs);
+  await net.run(ownerExpiryMs);
   const rows = groupRows(net.broker("a").stateStore, queue);
   expect(await rows.list()).not.toEqual([]);
 

@@ -8,7 +8,7 @@ import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { chooseDefaultOptions } from "../../support/simulator/fifo-order.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import { chain, mesh, networkOf, pair } from "../../support/simulator/topologies.ts";
-import { type Cell, createBody, findBodies, takeoverCells } from "../cells.ts";
+import { type Cell, createBody, findBodies, handoverCells } from "../cells.ts";
 import { createCellFaultInjector, type FaultInjector } from "../fault-injector.ts";
 import type { ScenarioResult } from "../invariants.ts";
 import { createLedger, type Ledger } from "../ledger.ts";
@@ -40,19 +40,20 @@ interface FixedChoices {
  * Moves the groups of one FIFO queue between slow consumers, under seeded random faults. Producers
  * send bursts of one group throughout, which cross links as packs.
  */
-export async function runTakeoverScenario(
+export async function runHandoverScenario(
   seed: number,
   wrapFaults: FaultWrapper = (disturbance) => disturbance,
   lag: DepthLag = {},
   fixed: FixedChoices = {},
 ): Promise<ScenarioResult> {
   const draw = createSeededRandom(seed);
+  // The "takeover" prefix is an input of each draw, so recorded seeds depend on it.
   const pick = <T>(row: string, choices: readonly T[]): T =>
     choices[Math.floor(draw(`takeover ${row}`) * choices.length)] as T;
   const upTo = (row: string, max: number): number => 1 + Math.floor(draw(`takeover ${row}`) * max);
   const injector = createCellFaultInjector(draw);
   const ledger = createLedger();
-  const cell = pick("cell", takeoverCells);
+  const cell = pick("cell", handoverCells);
   const queue = `queue://${getDestinationName(cell)}`;
   const ways = fixed.ways ?? pick("ways", [pair, pair, chain(3), mesh(3)]);
   const ids = [..."abc"].filter((id) => ways.includes(id));
@@ -165,7 +166,7 @@ export async function runTakeoverScenario(
   for (let turn = 0; turn < 60 && listQueuedBodies(net).length > 0; turn += 1) await run(minute);
 
   return {
-    kind: "takeover",
+    kind: "handover",
     seed,
     tallies: ledger.check(listQueuedBodies(net)),
     faultCounts: injector.faultCounts,
@@ -227,7 +228,7 @@ async function listUnregisteredReceives(
 
 /**
  * Records deliveries as they happen, so that the ledger sees their order across consumers. Counts a
- * takeover when a group's message comes from another queue than the one before it.
+ * handover when a group's message comes from another queue than the one before it.
  */
 function recordDeliveries<D extends Disturbance>(
   disturbance: D,
@@ -243,7 +244,7 @@ function recordDeliveries<D extends Disturbance>(
         const last = lastQueues.get(group) ?? arn;
         lastQueues.set(group, arn);
         const where = getBroker(last) === getBroker(arn) ? "one broker" : "across a link";
-        if (last !== arn) injector.recordFault("takeover", where, body);
+        if (last !== arn) injector.recordFault("handover", where, body);
       }
       disturbance.received(queues, arn, copies, by);
     },

@@ -11,10 +11,10 @@ import { type ConnectionId, connectionId } from "../../../core/ids.ts";
 import type { DurableSubscription } from "../../../core/presence/durable.ts";
 
 /**
- * Takes subscriptions over from earlier processes with the same gateway id. A subscriber's
+ * Replaces the subscribers of earlier processes with the same gateway id. A subscriber's
  * connection id names its gateway and its process, so the broker stores nothing else for this.
  */
-export class Takeover {
+export class Predecessors {
   readonly #context: ConnectionContext;
   readonly #gatewayPrefix: string;
   readonly #processPrefix: string;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import { chain, mesh, pair } from "../../support/simulator/topologies.ts";
 import { findViolations } from "../invariants.ts";
-import { runTakeoverScenario } from "./takeover-scenario.ts";
+import { runHandoverScenario } from "./handover-scenario.ts";
 
 test.for([
   { seed: 900302, race: "a shared consumer could read a message that waits for a parked one" },
@@ -10,7 +10,7 @@ test.for([
   { seed: 910033, race: "a replay ends while later messages are hidden in the inbound queue" },
   { seed: 62809, race: "a late send joins a handover while the backlog has earlier messages" },
 ])("no group is reordered without a report when $race", async ({ seed }) => {
-  expect(findViolations(await runTakeoverScenario(seed))).toEqual([]);
+  expect(findViolations(await runHandoverScenario(seed))).toEqual([]);
 });
 
 test.for([
@@ -19,7 +19,7 @@ test.for([
   { seed: 183534, cause: "overtaking parked message", messagesOvertaken: 2 },
   { seed: 813516, cause: "early return", messagesOvertaken: 6 },
 ] as const)("seed $seed reorders because of an $cause", async ({ seed, cause, ...count }) => {
-  const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed));
+  const result = await runHandoverScenario(seed, undefined, drawDepthLag(seed));
   expect(findViolations(result)).toEqual([]);
   expect(result.order?.[cause]).toMatchObject(count);
 });
@@ -27,7 +27,7 @@ test.for([
 /** Counts messages delivered out of order, even if a known race explains them. */
 async function countOvertakenAtOneBroker(seed: number, ways: string) {
   const fixed = { ways, hasOneConsumingBroker: true };
-  const result = await runTakeoverScenario(seed, undefined, drawDepthLag(seed), fixed);
+  const result = await runHandoverScenario(seed, undefined, drawDepthLag(seed), fixed);
   expect(findViolations(result)).toEqual([]);
   return Object.values(result.order ?? {}).reduce((sum, count) => sum + count.messagesOvertaken, 0);
 }
