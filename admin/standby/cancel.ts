@@ -26,10 +26,10 @@ export function cancelWaitingJobs(
 }
 
 /**
- * A primary that has confirmed a promotion moves its own messages, so it needs no replay. It also
+ * A primary that has confirmed a promotion moves its own messages, so it needs no recovery. It also
  * still has its subscriptions, which `--end` then merges.
  */
-export async function stopReplays(
+export async function stopRecoveries(
   network: AdminNetwork,
   request: BrokerPair & WaitOptions,
 ): Promise<void> {

@@ -31,7 +31,7 @@ import type {
   PromoteRequest,
   RecoveryResult,
 } from "../types/standby.ts";
-import { cancelWaitingJobs, stopReplays } from "./cancel.ts";
+import { cancelWaitingJobs, stopRecoveries } from "./cancel.ts";
 import { formatNames } from "./format.ts";
 import { findRunningDecision, planHomeMove, readHomeMove } from "./home-move.ts";
 import { sumCounts } from "./job.ts";
@@ -144,7 +144,7 @@ export async function endPromotion(
     request.onProgress?.({ ...sumCounts(request.from, request.to, []), warning });
     return;
   }
-  // The replay must go on while the primary is unreachable.
+  // The recovery must go on while the primary is unreachable.
   await network.open(request.from).catch(async (cause: unknown) => {
     if (!(await isInEffect(network, request))) throw cause;
     throw new SpanMqError(
@@ -154,7 +154,7 @@ export async function endPromotion(
     );
   });
   await openPair(network, request);
-  await stopReplays(network, request);
+  await stopRecoveries(network, request);
   const pair = await openPair(network, request);
   const [source, target] = pair;
   const wanted = decide(source, target, { isEnded: true });

@@ -35,9 +35,11 @@ function checkStandby(
     problems.push({ kind: "standby", broker: primary, severity, message, command });
   }
   const isDown = (name: string): boolean => unreachable.some(({ broker }) => broker === name);
-  // A primary that has confirmed a promotion moves its own messages, so nothing replays its copies.
-  const isReplayed = promotion?.from === primary && !promotion.planned && !promotion.acknowledged;
-  if (isDown(primary) && !isDown(standby) && !isReplayed)
+  // A primary that has confirmed a promotion moves its own messages, so nothing recovers its
+  // copies.
+  const recoversCopies =
+    promotion?.from === primary && !promotion.planned && !promotion.acknowledged;
+  if (isDown(primary) && !isDown(standby) && !recoversCopies)
     add(
       "warning",
       `${describeLastHeard(standby, primary, lastHeardAt)} If the region of ${primary} has ` +

@@ -71,7 +71,8 @@ export async function replay(
  * The standby sends only to its own queues. For a subscription of the primary, it fills a detached
  * one of the same name, which this function then moves.
  *
- * Crash window: the detached subscription keeps its messages, and the next replay moves them too.
+ * Crash window: the detached subscription keeps its messages, and the next replay job moves them
+ * too.
  */
 async function replayToSubscription(
   network: AdminNetwork,

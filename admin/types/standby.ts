@@ -50,7 +50,7 @@ export interface ReplayRequest extends WaitOptions<RecoveryResult> {
   readonly from?: string | undefined;
 }
 
-/** The progress or result of a promotion or replay. */
+/** The progress or result of a promotion or replay job. */
 export interface RecoveryResult {
   /** The broker whose messages are recovered. */
   readonly from: string;
@@ -111,7 +111,7 @@ export interface RecoveryCount {
   readonly possibleRepeats?: number;
   /** The messages left out because SNS should have delivered them to a new subscription. */
   readonly unconfirmed?: number;
-  /** A replay of this period includes all `unconfirmed` messages. */
+  /** A replay job for this period includes all `unconfirmed` messages. */
   readonly unconfirmedPeriod?: { readonly since: number; readonly until: number };
   /** When the oldest message was copied. */
   readonly oldestAt?: number;

@@ -63,8 +63,8 @@ export interface ReceivedMessage {
   readonly burial?: string;
   /**
    * Set if the message was recovered, so it may be a duplicate.
-   * - `promoted`: a promotion replayed the standby's copy.
-   * - `late`: it arrived after that replay, so later messages may have overtaken it.
+   * - `promoted`: a promotion recovered the standby's copy.
+   * - `late`: it arrived after that recovery, so later messages may have overtaken it.
    * - `replayed`: an operator delivered it again with `spanmq replay`.
    */
   readonly recovery?: "promoted" | "late" | "replayed";

@@ -12,7 +12,7 @@ import { type BrokerWatch, maxConfigAgeMs } from "./broker-watch.ts";
 
 const flushTimeoutMs = 3_000;
 
-/** Tells standbys which messages were acknowledged, so that a promotion does not replay them. */
+/** Tells standbys which messages were acknowledged, so that a promotion does not recover them. */
 export class ReceiptSender {
   readonly #watch: BrokerWatch;
   readonly #journal: JournalSender;

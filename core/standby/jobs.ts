@@ -88,7 +88,7 @@ export interface JobCount {
   readonly possibleRepeats?: number;
   /** The messages left out because SNS should have delivered them to a new subscription. */
   readonly unconfirmed?: number;
-  /** A replay of this period includes all `unconfirmed` messages. */
+  /** A replay job for this period includes all `unconfirmed` messages. */
   readonly unconfirmedPeriod?: { readonly since: number; readonly until: number };
   /** When the oldest message was copied. */
   readonly oldestAt?: number;

@@ -86,7 +86,7 @@ export class LinkInbound extends Construct {
     const roleArns = [
       ...peerRoles,
       local.roleArn(local.controlRole),
-      // A promotion replays the primary's messages as if they had crossed the link.
+      // A promotion recovers the primary's messages as if they had crossed the link.
       ...(listPrimariesOf(topology.config, connector.to).includes(connector.from)
         ? [local.roleArn(local.standbyRole)]
         : []),

@@ -11,7 +11,7 @@ import { receiveActions } from "./roles.ts";
 import { getClientQueueArnPattern, restrictToPartitions, rowReadActions } from "./scopes.ts";
 
 /**
- * Returns the permissions of the standby function. It replays copies into the inbound queues of its
+ * Returns the permissions of the standby function. It sends copies into the inbound queues of its
  * primaries for a promotion, and into the ingress for `spanmq replay`.
  */
 export function getStandbyPermissions({ config, local, incoming }: Topology): Permission[] {

@@ -33,10 +33,10 @@ export interface StandbyProps {
   readonly topology: Topology;
 }
 
-/** The resources in which a broker keeps the journals of its primaries, and replays them. */
+/** The resources in which a broker keeps the journals of its primaries, and recovers from them. */
 export class Standby extends Construct {
   readonly bucket: Bucket;
-  /** Writes the journals, and runs promotions and replays. */
+  /** Writes the journals, and runs promotions and replay jobs. */
   readonly handler: BrokerFunction;
   /** Two queues for each primary: one for brokers and one for clients. */
   readonly journalQueues: readonly Queue[];

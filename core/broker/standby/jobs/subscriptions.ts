@@ -336,7 +336,7 @@ function countUnconfirmed(job: PromoteJob, recovery: Recovery, copies: readonly 
     .filter(([{ state }]) => state === "unconfirmed")
     .map(([{ name }]) => getStayTimestamp(name));
   if (times.length === 0) return;
-  // A replay selects by timestamp, and its period must end after it starts.
+  // A replay job selects by timestamp, and its period must end after it starts.
   const unconfirmedPeriod = { since: Math.min(...times), until: Math.max(...times) + 1 };
   addCount(job, recovery, { unconfirmed: times.length, unconfirmedPeriod });
 }
