@@ -55,7 +55,7 @@ export function parseRedirect(broker: AdminBroker, to: string): Redirect {
   return { arn: getIngressArn(broker, destination), destination: toDestinationKey(destination) };
 }
 
-/** Sends a copy of a dead letter. Returns the problem, or undefined if the target accepted it. */
+/** Sends a dead letter again. Returns the problem, or undefined if the target accepted it. */
 export async function resend(
   broker: AdminBroker,
   selected: SelectedLetter,

@@ -61,7 +61,7 @@ async function readSubscriberQueues(broker: AdminBroker): Promise<readonly Subsc
   return subscribers;
 }
 
-/** Whether one subscriber gave up on a topic message. The topic's others have their own copies. */
+/** Whether one subscriber gave up on a topic message. The others receive it separately. */
 export function isFromSubscriber(
   record: ScannedRecord,
   destination: Destination | undefined,

@@ -265,7 +265,9 @@ async function moveBatch(
           skipped.push(record);
           continue;
         }
-        const problem = message ? await sendCopy(source, target, message) : "it cannot be decoded";
+        const problem = message
+          ? await sendToTarget(source, target, message)
+          : "it cannot be decoded";
         if (problem === undefined) {
           sent.push(record);
           continue;
@@ -286,10 +288,14 @@ function decodeRecord({ broker, subscription }: End, record: ScannedRecord): Mes
   return decodeMessage(broker, record, topic);
 }
 
-async function sendCopy(source: End, target: End, decoded: Message): Promise<string | undefined> {
+async function sendToTarget(
+  source: End,
+  target: End,
+  decoded: Message,
+): Promise<string | undefined> {
   const message = await moveBody(source.broker, target.broker, decoded);
   if (typeof message === "string") return message;
-  // The target may have received the message too. With the same id, `once` skips the second copy.
+  // The target may have received the message too. With the same id, `once` skips the duplicate.
   return deliverToSubscription(target.broker, target.queue, {
     ...message,
     id: getDeduplicationId(message),

@@ -17,7 +17,7 @@ interface SendFlags extends ConnectionFlags, MessageFlags {
   readonly json?: boolean;
 }
 
-/** How many copies of a message `--count` sends at once, and the most bytes that they may hold. */
+/** How many messages `--count` sends at once, and the most bytes that they may hold. */
 const maxConcurrentSends = 100;
 const maxConcurrentBytes = 10_000_000;
 

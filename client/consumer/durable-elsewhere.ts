@@ -17,8 +17,9 @@ const lookupTimeoutMs = 3_000;
 
 /**
  * Reports each other broker that holds the same durable subscription, which collects messages there
- * until it is removed. A failover connection keeps such copies on purpose, and reports them itself.
- * Never rejects. It reports a lookup that fails, except in another account, where none is granted.
+ * until it is removed. A failover connection keeps such subscriptions on purpose, and reports them
+ * itself. Never rejects. It reports a lookup that fails, except in another account, where none is
+ * granted.
  */
 export async function reportDurableElsewhere(
   { config, awsOptions, onProblem }: ConnectionContext,

@@ -55,7 +55,7 @@ export interface ReceivedMessage {
   readonly groupSequence?: number;
   /** JMSXUserID, as the producer set it. SpanMQ does not authenticate it. */
   readonly userId?: string;
-  /** Where a dead letter, or the copy that a virtual destination made, was first sent. */
+  /** Where a dead letter, or a virtual destination's derived message, was first sent. */
   readonly originalDestination?: string;
   /** Distinguishes the dead letters and redrives of one message, which share its `id`. */
   readonly deadLetterId?: string;

@@ -170,7 +170,7 @@ export function createFailoverConnection(
   return failoverConnection;
 }
 
-/** Starts with the active broker, so that a subscription in use there loses none of its copies. */
+/** Starts with the active broker, so that a subscription in use there is not removed elsewhere. */
 async function unsubscribeEverywhere(
   { candidates, active }: BrokerSelection,
   subscriptionName: string,

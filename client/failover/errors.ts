@@ -15,7 +15,7 @@ export class FailoverError extends SpanMqError {
   readonly subscriptionName: string | undefined;
   /** SQS's estimate at the time of the move. Undefined if unknown. */
   readonly messageCount: number | undefined;
-  /** The id of the copy that another broker accepted after a send in doubt. */
+  /** The id of the message that another broker accepted after a send in doubt. */
   readonly messageId: string | undefined;
 
   constructor(message: string, options: FailoverErrorOptions) {

@@ -131,10 +131,10 @@ export class FailoverProducer {
 }
 
 function resentError(broker: string, destination: string, messageId: string): FailoverError {
-  const copyId = isDeduplicated({ id: messageId }) ? "the same id" : "another id";
+  const whichId = isDeduplicated({ id: messageId }) ? "the same id" : "another id";
   return new FailoverError(
     `broker ${broker} did not confirm a send to ${destination}, which was repeated as message ` +
-      `${messageId}: consumers may also receive a copy with ${copyId}`,
+      `${messageId}: consumers may also receive a copy with ${whichId}`,
     { code: "SEND_IN_DOUBT", broker, destination, messageId },
   );
 }

@@ -15,7 +15,7 @@ export interface EventRecord {
   readonly transport: TransportRecord;
   /** The ARN of the queue or SNS subscription that delivered the record. */
   readonly sourceArn: string;
-  /** Records with the same key run in order: those of a FIFO group, or copies of one record. */
+  /** Records with the same key run in order: those of a FIFO group, or duplicates of one record. */
   readonly orderKey: string;
   /** Absent for a record from SNS. */
   readonly receipt?: string;

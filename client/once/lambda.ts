@@ -16,7 +16,7 @@ export interface OnceInLambdaOptions extends OnceOptions {
   /**
    * The broker that owns the queue. Its signed message ids then identify duplicates, and it
    * dead-letters a message whose handler throws an `UnrecoverableError`.
-   * @default SQS message ids, which differ between two copies that a broker sent
+   * @default SQS message ids, which differ between duplicates that a broker sent
    */
   readonly signedBy?: BrokerOptions;
   /** Receives the error of each failed record. @default a warning in the function's log */
@@ -92,7 +92,9 @@ export function onceInLambda(
   return handleEvent;
 }
 
-/** Records of one FIFO group must not run concurrently, and neither must copies of one record. */
+/**
+ * Records of one FIFO group must not run concurrently, and neither must duplicates of one record.
+ */
 function getGroupKey({ eventSourceARN, attributes, messageId }: SQSRecord): string {
   return eventSourceARN.endsWith(".fifo") ? (attributes.MessageGroupId ?? "") : messageId;
 }

@@ -10,9 +10,9 @@ import { findBroker } from "../shared/broker-lookup.ts";
 import type { BrokerOptions } from "../shared/options.ts";
 
 /**
- * Returns a function that reads a record's deduplication id, which all copies of a message share.
- * It prefers the id in a header that the broker signed, then the SNS message id of a topic message,
- * then the SQS message id.
+ * Returns a function that reads a record's deduplication id, which a message and its duplicates
+ * share. It prefers the id in a header that the broker signed, then the SNS message id of a topic
+ * message, then the SQS message id.
  *
  * The first call loads the broker's configuration and keys. If that fails, the call rejects and the
  * next call tries again.

@@ -166,7 +166,7 @@ export function createProducer(context: ConnectionContext): Producer {
     return message;
   }
 
-  /** Tries a `direct` queue first. If that send is in doubt, both copies have the same id. */
+  /** Tries a `direct` queue first. If that send is in doubt, a duplicate has the same id. */
   async function sendToQueue(
     linger: Linger | undefined,
     message: ProducerMessage,
@@ -208,8 +208,8 @@ export function createProducer(context: ConnectionContext): Producer {
   }
 
   /**
-   * Sends to the ingress queue, where the broker accepts messages to route. The broker also copies
-   * a message for a composite destination (`a,b`) to each part.
+   * Sends to the ingress queue, where the broker accepts messages to route. The broker also derives
+   * a message for each part of a composite destination (`a,b`).
    */
   async function sendToIngress(
     linger: Linger | undefined,
@@ -308,7 +308,7 @@ export function undeclaredError(broker: string, destination: Destination): SpanM
 
 function encodeForIngress(message: ProducerMessage): Encoded {
   const wire = encodeProducer(message);
-  // The broker will publish a topic's copy, so measure it with the larger, base64 header.
+  // The broker will publish a topic's message, so measure it with the larger, base64 header.
   const measured = includesTopic(message.destination) ? toPublication(wire, "base64") : wire;
   return { wire, bytes: countWireBytes(measured) };
 }

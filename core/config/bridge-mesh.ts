@@ -1,9 +1,9 @@
 // A mesh is a loop of bridges with several routes from one destination to another. A message's
-// trail stops it from returning, but each route would deliver a copy.
+// trail stops it from returning, but each further route would deliver a duplicate.
 //
 // If all routes are equivalent, the bridges that read a topic divide the other topics among
 // themselves, by shortest route. Each adds the topics that the others cover to the trail, so later
-// bridges drop its copy as an echo. Otherwise the bridges that share a target claim each message
+// bridges drop its message as an echo. Otherwise the bridges that share a target claim each message
 // in one store, which costs a write.
 
 import { groupBy } from "../group-by.ts";
@@ -34,7 +34,7 @@ interface MeshPlan {
   readonly coveredTopics: Map<string, readonly string[]>;
   /** The names of each group of bridges that must claim messages, because they share a target. */
   readonly sharedTargets: string[][];
-  /** The meshes in which a partly linked queue can still get one copy per route. */
+  /** The meshes in which a partly linked queue can still get a message once per route. */
   readonly unresolved: UnresolvedMesh[];
 }
 
@@ -85,7 +85,7 @@ function findLoops(bridges: readonly MeshBridge[]): MeshBridge[][] {
   });
 }
 
-/** True if two copies of a topic's message can meet. A queue gives a message to only one bridge. */
+/** True if a topic's message can meet its duplicate. A queue gives a message to only one bridge. */
 function hasParallelRoutes(loop: readonly MeshBridge[]): boolean {
   const topics = loop.flatMap(({ source }) => (source.kind === "topic" ? source.address : []));
   return [...new Set(topics)].some((topic) => {

@@ -79,7 +79,7 @@ function getClaimedTargetId({ network }: LinkedNetwork, { bridge, mesh }: Route)
 
 /**
  * In a loop, a topic can get a message from a link and from a bridge. Its broker drops the second
- * copy if the bridge keeps the id that the message had at its origin.
+ * message if the bridge keeps the id that the message had at its origin.
  */
 function planLinkedTopics(
   routes: readonly Route[],
@@ -111,7 +111,7 @@ function findObstacle(
   { bridge: { owner, target }, mesh }: Route,
   connectors: readonly NetworkConnector[],
 ): string | undefined {
-  // The link's copy might travel less far than the bridged copy that it displaces.
+  // The link's message might travel less far than the bridged duplicate that it displaces.
   if (mesh.target.linked !== "fully") return partlyLinked;
   const canVerify =
     owner === target.broker ||

@@ -57,7 +57,7 @@ export function suppressDuplicates(
 
 /**
  * Routes with the same key are duplicates. `origin` is the broker that the consumers are connected
- * to. One copy of a topic message serves all subscribers there, so they share a key. Queue
+ * to. One topic message serves all subscribers there, so they share a key. Queue
  * consumers compete for messages, so each group has its own key.
  */
 function getConsumersKey({ origin, group: groupId }: DemandGroup, kind: DestinationKind): string {

@@ -33,8 +33,8 @@ export interface JmsBridge {
    */
   readonly fifoTarget?: "dedicated" | "shared" | undefined;
   /**
-   * True if a link carries the same topic to the target's broker. The bridged copy then keeps its
-   * id and broker path, so that this broker drops whichever copy arrives second.
+   * True if a link carries the same topic to the target's broker. The bridged message then keeps
+   * its id and broker path, so that this broker drops whichever arrives second.
    */
   readonly parallelsLink?: boolean | undefined;
   /** Set if the bridge can move large messages. */

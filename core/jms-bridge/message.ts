@@ -8,7 +8,7 @@ import type { JmsBridge } from "./jms-bridge.ts";
 /** Artemis uses the first name in its code and the second in its manual. A bridge sets both. */
 const idListProperties = ["AMQ_BRIDGE_MSG_ID_LIST", "ACTIVEMQ_BRIDGE_MSG_ID_LIST"] as const;
 
-/** Returns the id at the target, if the copies that take other routes must have it too. */
+/** Returns the id at the target, if duplicates that take other routes must have it too. */
 export function getSharedId(route: BridgeRoute, origin: string, hash: Hash): string | undefined {
   if (route.keepsOrigin) return origin;
   return route.sharedTargetId && createBridgedId(route.sharedTargetId, origin, hash);
@@ -36,7 +36,10 @@ export function getTargetGroup(
   return (fifoTarget === "shared" ? getSharedQueueGroup : getMessageGroup)(message, hash);
 }
 
-/** A topic's subscribers have their own copies. Between two queues, an echo can be the only one. */
+/**
+ * A topic's subscribers get the message separately. Between two queues, the echo can be all that is
+ * left of it.
+ */
 export function canDropEcho(...ends: readonly { readonly kind?: string | undefined }[]): boolean {
   return ends.some(({ kind }) => kind === "topic");
 }

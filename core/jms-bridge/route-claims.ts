@@ -31,11 +31,11 @@ export const routeLeaseMs = 120_000;
 const bindingPrefix = "binding.";
 
 /**
- * Lets bridges that share a target deliver one copy of a message that reaches several of them.
+ * Lets bridges that share a target deliver a message only once if it reaches several of them.
  * Messages are identified by their origin, which is the same on every route.
  *
  * Crash window: a binding claim never expires, because the source redelivers the message to its
- * owner. Any other claim is taken over after `routeLeaseMs`. The target gets a second copy if the
+ * owner. Any other claim is taken over after `routeLeaseMs`. The target gets a duplicate if the
  * owner sent the message without settling the claim, or sends it later.
  */
 export class RouteClaims {

@@ -4,7 +4,7 @@ import type { Hash, Message } from "./message.ts";
 // A bridged message carries a trail: one mark for each queue or topic that a bridge took it from.
 // An echo is a message that has returned, or is about to return, to one of them. The trail is not a
 // JMS property, so an application that sends the body and properties again starts a new one.
-// It begins with the message's origin, which identifies the copies that took different routes.
+// It begins with the message's origin, which identifies duplicates that took different routes.
 
 /** Identifies a bridge's ends. Every bridge must use the same id for the same queue or topic. */
 export interface BridgeRoute {
@@ -18,8 +18,8 @@ export interface BridgeRoute {
   /** Set if other bridges of a mesh have this target too. They all use the same id. */
   readonly sharedTargetId?: string | undefined;
   /**
-   * True if a link can deliver the same message to the target topic. The bridged copy then has its
-   * origin as its id, so that the target's broker drops whichever copy arrives second.
+   * True if a link can deliver the same message to the target topic. The bridged message then has
+   * its origin as its id, so that the target's broker drops whichever arrives second.
    */
   readonly keepsOrigin?: boolean | undefined;
 }
@@ -52,7 +52,7 @@ export function isEcho(message: Trailed, route: BridgeRoute, hash: Hash): boolea
 }
 
 /**
- * Returns the id that all copies of a message share, whichever bridges they have crossed.
+ * Returns the id that a message and its duplicates share, whichever bridges they have crossed.
  *
  * @param identify Identifies the message at the source. Only the first bridge calls it.
  */
@@ -64,7 +64,7 @@ export function getOrigin(
 ): string {
   const entry = readTrail(message, sourceId, hash).find(isOriginEntry);
   if (entry) return entry.slice(originPrefix.length);
-  // An ordinary id stays as it is, so that a broker can match it with the copy from a link.
+  // An ordinary id stays as it is, so that a broker can match it with a duplicate from a link.
   const id = identify();
   return /^[\w-]{1,64}$/.test(id) ? id : hash(id).slice(0, 32);
 }

@@ -9,8 +9,8 @@ export function toDirectId(uuid: string): string {
 }
 
 /**
- * Returns the id that a client chose for a direct send. It needs no signature. The copy that the
- * client sends to the ingress queue after a timeout has the same id.
+ * Returns the id that a client chose for a direct send. It needs no signature. The duplicate that
+ * the client sends to the ingress queue after a timeout has the same id.
  */
 export function readDirectId({ directId }: Header, { kind }: Destination): string | undefined {
   return kind === "queue" && directId && directIdPattern.test(directId) ? directId : undefined;

@@ -32,8 +32,8 @@ export interface Admission {
  * Checks an arriving message before routing. Returns `undefined` to admit it, or a plan that drops
  * or dead-letters it. Expired messages follow their dead-letter strategy.
  *
- * A queue message is the only copy, so it is dead-lettered if the connector does not permit it. A
- * topic message is dropped instead. SNS forwards topic messages without checking for loops or hop
+ * A queue message exists nowhere else, so it is dead-lettered if the connector does not permit it.
+ * A topic message is dropped instead. SNS forwards topic messages without checking for loops or hop
  * limits, so the receiving broker checks both here.
  */
 export function evaluateAdmission(message: Message, admission: Admission): Plan | undefined {

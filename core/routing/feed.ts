@@ -18,8 +18,8 @@ import { type DestinationView, isFeedOnly, type LinkCandidate } from "./view.ts"
  * that the feed serves.
  *
  * Each link gets its own plan, so that it cannot delay the others. A link is blocked if sends over
- * it are failing, or if earlier messages still wait for it. The copy for a blocked or stopped link
- * is parked: it waits in that link's undelivered queue.
+ * it are failing, or if earlier messages still wait for it. The message for a blocked or stopped
+ * link is parked: it waits in that link's undelivered queue.
  */
 export function planFeed(
   message: Message,
@@ -86,7 +86,7 @@ function needsFeed(candidate: LinkCandidate, message: Message): boolean {
 
 /**
  * After a selector change, SNS may still apply the previous filter policy until `fedUntil`.
- * Messages that match a selector in `bySns` pass either policy, so they need no second copy.
+ * Messages that match a selector in `bySns` pass either policy, so they need no second send.
  */
 function mayBeDroppedByOldFilter(
   { fedUntil = 0, bySns = [] }: LinkCandidate,

@@ -6,9 +6,9 @@ import type { Message } from "../message/message.ts";
 
 /**
  * Returns the hops that count against `messageTTL` at a broker: its shortest distance from the
- * producer's broker, capped by the path length. The actual path would be wrong, because a copy that
- * took a detour can arrive first and cause the direct copy to be dropped as a duplicate. The
- * surviving copy would then have too few hops left to reach brokers that are within the limit.
+ * producer's broker, capped by the path length. The actual path would be wrong, because a message
+ * that took a detour can arrive first and cause the direct one to be dropped as a duplicate. The
+ * surviving one would then have too few hops left to reach brokers that are within the limit.
  */
 export function countHopsUsed(
   { destination }: Pick<Message, "destination">,

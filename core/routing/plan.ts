@@ -213,7 +213,7 @@ type DirectPlan =
   | {
       readonly action: "fan-out";
       readonly targets: readonly Subscriber[];
-      /** The subscribers' queues whose copies are set aside, behind earlier FIFO messages. */
+      /** The subscribers' queues whose messages are set aside, behind earlier FIFO messages. */
       readonly setAsideFor?: readonly string[];
       /** The only target, if it is a durable subscription whose claim a promotion shares. */
       readonly recorded?: { readonly queue: string; readonly madeAt: number };

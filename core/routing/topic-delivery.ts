@@ -17,11 +17,12 @@ export const maxDirectTargets = 12;
  * Chooses how to deliver a topic message that arrived from another broker.
  *
  * Sending directly to each subscriber's queue is cheaper, applies selectors exactly and avoids
- * sending a copy back to the broker that it came from. It requires that all subscribers are SpanMQ
- * clients or started links, because other readers would see a mix of SNS envelopes and bare bodies.
+ * sending a message back to the broker that it came from. It requires that all subscribers are
+ * SpanMQ clients or started links, because other readers would see a mix of SNS envelopes and bare
+ * bodies.
  *
  * Otherwise the message is published. That includes an open circuit breaker: a topic has no
- * backlog, so SNS must hold the copy and retry.
+ * backlog, so SNS must hold the message and retry.
  */
 export function chooseTopicDelivery(
   message: Message,

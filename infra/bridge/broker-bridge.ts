@@ -170,7 +170,7 @@ export class BrokerBridge extends Construct {
 /**
  * Returns where a bridge sends. Messages for a broker's queue go to that broker's ingress queue, so
  * that the broker can route them to consumers anywhere in the network. So do topic messages that
- * a link delivers too, so that the broker can drop the second copy.
+ * a link delivers too, so that the broker can drop the duplicate.
  */
 export function resolveBridgeTarget(
   { getAddresses, config }: Topology,
@@ -182,8 +182,8 @@ export function resolveBridgeTarget(
     return { arn: end.arn, destination: arnToDestination(end.arn), ingress: false };
   const targetBroker = getAddresses(end.broker);
   const destination = toDestinationKey(end.destination);
-  const mayMeetLinkCopy = bridge.keepsOrigin || parallelsLink(bridge, config.connectors);
-  if (end.destination.kind === "topic" && !mayMeetLinkCopy)
+  const mayAlsoArriveByLink = bridge.keepsOrigin || parallelsLink(bridge, config.connectors);
+  if (end.destination.kind === "topic" && !mayAlsoArriveByLink)
     return { arn: targetBroker.destinationArn(end.destination), destination, ingress: false };
   const queue = isFifoEnd(end) ? targetBroker.ingressFifoQueue : targetBroker.ingressQueue;
   return { arn: targetBroker.queueArn(queue), destination, ingress: true };

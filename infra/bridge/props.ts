@@ -87,7 +87,7 @@ export interface JmsBridgeProps
   /**
    * In a mesh, give all bridges that have the same target the same `AuditTable`. Only one of them
    * then delivers each message. A table in another region needs a `tableName`.
-   * @default - each route delivers a copy
+   * @default - each further route delivers a duplicate
    */
   readonly routeTable?: ITable;
   /**

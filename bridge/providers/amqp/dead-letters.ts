@@ -19,10 +19,10 @@ interface DeadLetterConnection {
 type Connect = (queue: Destination, onFailure: () => void) => Promise<DeadLetterConnection>;
 
 /**
- * Copies messages to the standard dead-letter queue of a source's broker.
+ * Sends messages to the standard dead-letter queue of a source's broker.
  *
  * Rejecting them instead could lose them without notice. Artemis discards a rejected message if it
- * has no dead-letter address, and Classic discards a non-persistent one. The copies use their own
+ * has no dead-letter address, and Classic discards a non-persistent one. Dead letters use their own
  * connection, so a broker that refuses them does not interrupt the source.
  */
 export class DeadLetterQueue {
@@ -48,7 +48,7 @@ export class DeadLetterQueue {
       warn(`Dead letters for ${this.#queue.name} stay at the source. ${cause}`);
   }
 
-  /** Returns true if the broker has confirmed the copy. */
+  /** Returns true if the broker has confirmed the dead letter. */
   async store(message: BridgeMessage, cause: DeadLetterCause): Promise<boolean> {
     if (this.#mayComeFromQueue(message)) return false;
     const forget = (): void => {
@@ -63,8 +63,8 @@ export class DeadLetterQueue {
     const connection = await this.#connecting;
     if (!connection || !(await this.#staysReadable(message, connection))) return false;
     const id = crypto.randomUUID().replaceAll("-", "");
-    const copy = toDeadLetter({ message, id }, cause, Date.now());
-    const [result] = await connection.target.send([copy], maxBlockedMs);
+    const deadLetter = toDeadLetter({ message, id }, cause, Date.now());
+    const [result] = await connection.target.send([deadLetter], maxBlockedMs);
     if (result && result.status !== "accepted") this.#warn(result.detail);
     return result?.status === "accepted";
   }
@@ -85,7 +85,9 @@ export class DeadLetterQueue {
     return false;
   }
 
-  /** A source that reads the dead-letter queue would receive each copy again, without end. */
+  /**
+   * A source that reads the dead-letter queue would receive each dead letter again, without end.
+   */
   #mayComeFromQueue({ properties }: BridgeMessage): boolean {
     const { kind, name } = this.#source;
     if (kind !== "queue") return false;

@@ -49,7 +49,7 @@ export function amqpSource(options: AmqpOptions): SourceProvider {
         warnings.add(detail);
       }
       return connect(endpoint, context, containerId, (connection) => {
-        if (receivesCopies(endpoint, connection)) warnOnce(wildcardQueueWarning);
+        if (receivesDerivedMessages(endpoint, connection)) warnOnce(wildcardQueueWarning);
         const deadLetters = createDeadLetterQueue(endpoint, context, connection, warnOnce);
         return openSource(connection, endpoint.destination, context, deadLetters);
       });
@@ -107,7 +107,7 @@ function parseEndpoint(options: AmqpOptions) {
 }
 
 /** A fully qualified name, `address::queue`, is a queue that someone has set up on purpose. */
-function receivesCopies({ destination }: Endpoint, connection: AmqpConnection): boolean {
+function receivesDerivedMessages({ destination }: Endpoint, connection: AmqpConnection): boolean {
   const isPlainQueue = destination.kind === "queue" && !destination.name.includes("::");
   return connection.isArtemis && isPlainQueue && coversSeveral(destination, connection);
 }

@@ -226,7 +226,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
     return {
       message: toBridgeMessage(message),
       ...(readPointer(message) && { large: message }),
-      // The copies for a composite destination share an id, and a wildcard source gets several.
+      // A composite destination's derived messages share an id, and a wildcard source gets several.
       deduplicationId: `${getDeduplicationId(message)}|${message.destination.name}`,
       unmatched: !this.#options.matches(message),
     };

@@ -76,7 +76,7 @@ function needsReview(
   const destination = toDestination(value.destination);
   if (value.endedAs) return false;
   if (findDemotion(broker, config.broker, destination)) return true;
-  // Dispatch does not look for the cancellation of a message that is nearly due, so a copy that is
+  // Dispatch does not look for the cancellation of a message that is nearly due, so one that is
   // held up in the ingress queue must not come close to that time.
   if (renewedAt !== startedAt || value.deliveryTime < now + dayMs) return false;
   return value.hasLargeBody === true || !!findStandby(config, config.broker, destination);

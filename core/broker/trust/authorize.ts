@@ -120,7 +120,7 @@ async function findClientRefusal(
 ): Promise<string | undefined> {
   if (event.event === "unsubscribe" && restrictsConsumers(config)) {
     const stored = await durableRows(stateStore).read(getDurableId(event.durable));
-    // A client repeats its request until the subscription is gone. Such a copy has no effect.
+    // A client repeats its request until the subscription is gone. Such a duplicate has no effect.
     if (stored?.value.madeAt !== event.madeAt) return undefined;
     return findRemovalRefusal({ stateStore, hash }, stored.value, sentAt);
   }

@@ -36,7 +36,7 @@ export function findBridgeLoops(
 
 /**
  * True if links already carry a bridge's topic to its target and back. The target's broker then
- * gets each message twice, and must be able to recognise the bridged copy.
+ * gets each message twice, and must be able to recognise the bridged duplicate.
  */
 export function parallelsLink(
   { source, target }: JmsBridgeConfig,

@@ -128,7 +128,7 @@ function toSendRequest(delivery: BridgeDelivery, ports: BridgePorts): BridgeSend
   };
 }
 
-/** A parked copy gets the same deduplication id, so AWS drops it if the first send arrived. */
+/** A parked message gets the same deduplication id, so AWS drops it if the first send arrived. */
 function getTargetOrdering(
   { wire, record }: BridgeDelivery,
   { bridge, hash }: BridgePorts,

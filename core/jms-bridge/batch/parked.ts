@@ -94,8 +94,9 @@ async function resendParked(
   };
   const deliveries = records.map((record): BridgeDelivery => {
     const messageId = readBridgedHeader(record).id ?? record.id;
-    // Copies of one parked message share a key, so only one is sent. A message moved back from the
-    // dead-letter queue is already recorded as done under that key, so it uses its SQS id instead.
+    // Duplicates of one parked message share a key, so only one is sent. A message moved back from
+    // the dead-letter queue is already recorded as done under that key, so it uses its SQS id
+    // instead.
     const key = getBridgeKey(
       ports.bridge.name,
       "parked",

@@ -188,7 +188,7 @@ function isDueForRenewal({ sentAt }: ReceivedRetryRequest, now: number): boolean
   return now - sentAt >= dayMs;
 }
 
-/** Delays the request, or replaces it with a fresh copy if it is a day old. */
+/** Delays the request, or replaces it with a new one if it is a day old. */
 async function postpone(
   { retryQueue }: BridgePorts,
   received: ReceivedRetryRequest,
@@ -202,11 +202,11 @@ async function postpone(
 
 /**
  * Resends the parked messages that are a week old to their queue, so that SQS retention does not
- * delete them. Returns how many old copies were deleted. Other records stay in flight until the
+ * delete them. Returns how many old records were deleted. Other records stay in flight until the
  * scan ends, so none is received twice. Their bodies are discarded to save memory.
  *
- * Crash window: a crash between send and delete leaves two parked copies with one id. The second is
- * later dropped as a duplicate, except in DUPLICATES_OK mode.
+ * Crash window: a crash between send and delete leaves two parked messages with one id. The second
+ * is later dropped as a duplicate, except in DUPLICATES_OK mode.
  */
 async function renewParkedMessages(
   { parked, targets }: BridgePorts,

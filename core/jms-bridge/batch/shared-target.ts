@@ -66,7 +66,7 @@ function toSkipped(
 }
 
 /**
- * A duplicate does not count, because AT_MOST_ONCE also reports a lost message's second copy as
+ * A duplicate does not count, because AT_MOST_ONCE also reports a lost message's second arrival as
  * one. Its claim expires, and another bridge then delivers the message.
  */
 function isStored({ verdict }: TransferOutcome): boolean {

@@ -195,8 +195,8 @@ async function deliverAll(
 }
 
 const parkingOptions: Pick<BridgeDeliveryOptions, "withPlan" | "chooseFallback" | "park"> = {
-  // An earlier handler may have parked the message. Parking this copy too lets the drain of the
-  // undelivered queue detect the duplicate.
+  // An earlier handler may have parked the message. Parking this duplicate too lets the drain of
+  // the undelivered queue detect the duplicate.
   withPlan: (delivery, plan) => parkIfBoundForTarget({ ...delivery, plan }),
   chooseFallback: (delivery, rejection) =>
     deadLetterIfPermanent(delivery, rejection) ?? parkDelivery(delivery),

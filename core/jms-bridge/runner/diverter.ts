@@ -87,14 +87,14 @@ export class Diverter {
     return this.deadLetter(transfer, { reason: "echo", detail });
   }
 
-  /** Only the source has the whole message, so no copy may replace it. */
+  /** Only the source has the whole message, so no partial one may replace it. */
   async handleIncomplete(transfer: Transfer, detail: string): Promise<void> {
     this.#strand(transfer, { reason: "incomplete", detail });
   }
 
   async handleUnmatched(transfer: Transfer): Promise<void> {
     const { counters, ends, host } = this.#context;
-    // A subscription has its own copy of each message, so discarding it affects nobody else.
+    // A subscription receives each message separately, so discarding it affects nobody else.
     const action = ends.unmatched ?? (ends.source.kind === "topic" ? "discard" : undefined);
     if (action === undefined) throw createUnmatchedError();
     counters.unmatchedCount += 1;

@@ -47,7 +47,7 @@ export class HeldMessages {
     return [...this.#transfers];
   }
 
-  /** Returns false for a copy of a held message. The copy is acknowledged with that message. */
+  /** Returns false for a duplicate of a held message. Both are acknowledged together. */
   add(transfer: Transfer): boolean {
     const { key, bytes, deliveries } = transfer;
     const original = key === undefined ? undefined : this.#byKey.get(key);
@@ -62,7 +62,7 @@ export class HeldMessages {
     return true;
   }
 
-  /** Removes messages from the source, including copies that arrive meanwhile. */
+  /** Removes messages from the source, including duplicates that arrive meanwhile. */
   async acknowledge(transfers: readonly Transfer[]): Promise<void> {
     for (;;) {
       const deliveries = transfers.flatMap((transfer) => transfer.deliveries.splice(0));
@@ -73,7 +73,7 @@ export class HeldMessages {
 
   /** Acknowledges messages that need no more work, and frees their capacity. */
   async complete(transfers: readonly Transfer[]): Promise<void> {
-    // From here on, a new copy is a transfer of its own.
+    // From here on, a new duplicate is a transfer of its own.
     for (const transfer of transfers) this.#forgetKey(transfer);
     try {
       await this.acknowledge(transfers);

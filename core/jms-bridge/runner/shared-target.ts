@@ -41,7 +41,7 @@ export class SharedTarget {
       this.#claims.claim(listOrigins(transfers), host.now()),
     );
     const groups: Record<RouteVerdict, Transfer[]> = { send: [], drop: [], wait: [] };
-    // Later messages would overtake one that waits. A FIFO target drops the second copy itself.
+    // Later messages would overtake one that waits. A FIFO target drops the duplicate itself.
     const canWait = !isFifoName(ends.target.address);
     for (const [index, transfer] of transfers.entries()) {
       const verdict = verdicts[index] ?? "wait";

@@ -18,13 +18,13 @@ export interface Transfer {
   readonly message: BridgeMessage & { readonly bridgeTrail?: readonly string[] };
   /** The id at the target. */
   readonly id: string;
-  /** Equal for the copies that take different routes through a mesh. */
+  /** Equal for duplicates that take different routes through a mesh. */
   readonly origin: string;
-  /** Equal for all copies that this source delivers. Not set in DUPLICATES_OK. */
+  /** Equal for all duplicates that this source delivers. Not set in DUPLICATES_OK. */
   readonly key: string | undefined;
   readonly receivedAt: number;
   readonly bytes: number;
-  /** The copies that the source delivered and that are still unacknowledged. */
+  /** The source's deliveries of this message that are still unacknowledged. */
   readonly deliveries: SourceDelivery[];
   /** True once AT_MOST_ONCE has removed the message from the source. */
   isRemoved: boolean;
@@ -43,7 +43,8 @@ export function createTransfer(
   // AMQP producers choose their own ids. With the body in the key, two different messages that
   // share an id are both delivered.
   const bodyHash = host.hash(serializeBody(message.body));
-  // A broker gives the same id to the copies of a message that was sent to several destinations.
+  // A broker gives the same id to the messages that it derives from one send to several
+  // destinations.
   const scope = delivery.destination === undefined ? "" : `|${delivery.destination}`;
   const identify = () => [route.sourceId + scope, message.id || sourceId, bodyHash].join("|");
   const origin = getOrigin(message, route, identify, host.hash);

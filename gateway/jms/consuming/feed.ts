@@ -139,7 +139,7 @@ export class Feed implements Relay {
     );
     if (redriveTargets && takers.length === 0)
       return deadLetterUnrecoverable(delivery, new UnrecoverableError("its subscriber has closed"));
-    this.#copy(delivery, takers).catch(this.#context.onProblem);
+    this.#addToBacklogs(delivery, takers).catch(this.#context.onProblem);
     return "acknowledge";
   }
 
@@ -150,13 +150,13 @@ export class Feed implements Relay {
     await waitForRouting(this.#context, this.#registry, consumer, this.#stopping.signal);
   }
 
-  async #copy(delivery: Delivery, takers: readonly Subscriber[]): Promise<void> {
+  async #addToBacklogs(delivery: Delivery, takers: readonly Subscriber[]): Promise<void> {
     const { backlogs } = this.#resources;
     const bytes = estimateBytes(delivery.record);
     this.#lastMessageBytes = bytes;
     backlogs.take(bytes);
-    const copies = takers.map(({ backlog }) => backlog.add(delivery, bytes));
-    await Promise.all(copies).finally(() => backlogs.release(bytes));
+    const additions = takers.map(({ backlog }) => backlog.add(delivery, bytes));
+    await Promise.all(additions).finally(() => backlogs.release(bytes));
   }
 
   #unsubscribe(subscriber: Subscriber): void {

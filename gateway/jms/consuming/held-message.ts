@@ -38,6 +38,6 @@ export interface ReaderObserver {
   reroute(message: Message): boolean;
   /** Whether `passOn` takes the place of `reroute` for the message. */
   canPassOn(message: Message): boolean;
-  /** Resolves with whether the broker has accepted a copy of the message. Never rejects. */
+  /** Resolves with whether the broker has accepted the resent message. Never rejects. */
   passOn(message: Message): Promise<boolean>;
 }

@@ -6,8 +6,8 @@ import type { Message } from "../../../core/message/message.ts";
 
 /**
  * Sends a received message to its queue again, with the same JMS fields and trace header.
- * The copy has a new id and delivery count. It lacks the subject, the fair group and what brokers
- * have recorded, such as the broker path, original destination and bridge trail.
+ * The resent message has a new id and delivery count. It lacks the subject, the fair group and what
+ * brokers have recorded, such as the broker path, original destination and bridge trail.
  *
  * Crash window: if the original is not deleted afterwards, the queue has both.
  */

@@ -57,7 +57,7 @@ export function addOrigin(
     const properties = { ...message.properties, [originalDestinationProperty]: property };
     return { ...delivery, message: { ...message, properties }, destination };
   }
-  // Classic's copies of this message would look like redeliveries. A duplicate is the lesser harm.
+  // Classic's derived messages would look like redeliveries. A duplicate is the lesser harm.
   if (isSeveral && dialect.isClassic)
     return { ...delivery, message, destination: crypto.randomUUID() };
   return { ...delivery, message };

@@ -100,8 +100,8 @@ async function retrySoon(
 }
 
 /**
- * Reconciles the virtual destinations that copy to this one, because their views and demand depend
- * on it. Returns false if another invocation held a lease.
+ * Reconciles the virtual destinations that derive messages for this one, because their views and
+ * demand depend on it. Returns false if another invocation held a lease.
  */
 async function reconcileSources(
   ports: ControlPorts,

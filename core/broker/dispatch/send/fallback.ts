@@ -33,7 +33,7 @@ export function chooseFallback(
   if (delivery.groupRoute?.isBacklogRead) return undefined;
   if (destination.kind === "queue" && plan.reason !== "home")
     return { ...delivery, plan: { action: "hold", destination, reason: "target-refused" } };
-  // A topic message is parked for this link only. Other links have their copies, and its FIFO group
+  // A topic message is parked for this link only. Other links get it separately, and its FIFO group
   // continues over them. So is a message for a temporary destination, which has no local queue,
   // and one on its way to a home.
   return {

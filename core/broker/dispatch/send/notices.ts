@@ -75,7 +75,7 @@ function toNotice(
     why: plan.action === "dead-letter" ? plan.why : consumerReport?.failure,
     isDropped,
   };
-  // The copies of one request share the id, so the audit lets one notice per broker through.
+  // Duplicates of one request share the id, so the audit lets one notice per broker through.
   const id = hash(JSON.stringify([noticeType, self, getDeduplicationId(request)])).slice(0, 32);
   const message: Message = {
     id,

@@ -31,7 +31,7 @@ export type Source =
   | { readonly kind: "ingress" }
   /** Messages that another broker forwards over a link. */
   | { readonly kind: "inbound"; readonly link: LinkId }
-  /** Copies of this broker's topic messages, which dispatch filters or forwards in place of SNS. */
+  /** This broker's topic messages, which dispatch filters or forwards in place of SNS. */
   | { readonly kind: "feed"; readonly isTopicFeed?: true }
   /** Messages that SQS took from a declared consumer because they used up their deliveries. */
   | { readonly kind: "exhausted"; readonly redrive: SqsRedrive }
