@@ -1,3 +1,4 @@
+import { CreateTableCommand, type DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { sha256 } from "../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import type { BrokerLocation } from "../core/config/broker-config.ts";
@@ -14,7 +15,6 @@ import { type LocalGatewayOptions, type LocalGateways, startGateways } from "./g
 import { createHandlerHost } from "./handlers/host.ts";
 import { checkHandlers, type LocalHandler } from "./handlers/options.ts";
 import { loadHandler } from "./load-handler.ts";
-import { createOnceTable } from "./once-table.ts";
 import { waitForRouting } from "./readiness.ts";
 import { type Runtime, type RuntimeOptions, startRuntime } from "./runtime.ts";
 import { createStandIns, useLocalAccount } from "./stand-ins.ts";
@@ -173,4 +173,16 @@ function overrideSubscriptionGrace(network: Network, seconds: number | undefined
     ...network,
     brokers: network.brokers.map((broker) => ({ ...broker, subscriptionGrace: seconds })),
   };
+}
+
+/** Creates a table for `dynamoStore`, like `AuditTable`. The emulator shares it between regions. */
+async function createOnceTable(dynamo: DynamoDBClient, table: string): Promise<void> {
+  await dynamo.send(
+    new CreateTableCommand({
+      TableName: table,
+      BillingMode: "PAY_PER_REQUEST",
+      KeySchema: [{ AttributeName: "claim", KeyType: "HASH" }],
+      AttributeDefinitions: [{ AttributeName: "claim", AttributeType: "S" }],
+    }),
+  );
 }

@@ -1,10 +1,13 @@
 import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
 import { checkInteger } from "../../client/internal.ts";
+import { viewRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkDeployedTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
+import { listDirectQueueKeys } from "../../core/config/direct.ts";
 import { hasFifoIngress } from "../../core/config/fifo-lanes.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
 import { brokerId } from "../../core/ids.ts";
+import type { ConnectionRecord } from "../../core/presence/presence.ts";
 import type { StatusOptions } from "../api.ts";
 import { readBridges } from "../bridges/list.ts";
 import { measureDeadLetterQueues } from "../dead-letters/queues.ts";
@@ -25,11 +28,9 @@ import type {
   Problem,
 } from "../types/status.ts";
 import { listConsumerQueues, measureQueue } from "./backlogs.ts";
-import { readDirectQueues } from "./direct.ts";
 import { readFaults } from "./faults.ts";
 import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
-import { findRefusedConsumers } from "./refused-consumers.ts";
 
 interface Contents extends Omit<BrokerReport, "links" | "bridges" | "faults"> {
   readonly schedule: ScheduleReport;
@@ -183,4 +184,32 @@ function listBacklogs({ status: { broker }, queues }: BrokerReport): readonly Ba
       ? { broker, destination, ...(consumer && { consumer }), depth }
       : [],
   );
+}
+
+/** Reports the consumers that `restrictConsumers` has refused. An older client does not notice. */
+function findRefusedConsumers(broker: string, connections: readonly ConnectionRecord[]): Problem[] {
+  return connections.flatMap(({ connection, client, refused = [] }) =>
+    refused.flatMap(({ why, missingGrant }): Problem[] => {
+      if (missingGrant === undefined) return [];
+      const where = client?.host ?? `connection ${connection}`;
+      const message = `A consumer on ${where} is refused: ${why}.`;
+      const command = ["consumers", "--broker", broker];
+      return [{ kind: "handler", broker, severity: "error", message, command }];
+    }),
+  );
+}
+
+/** Reads where the broker's clients send the messages of each queue with the `direct` policy. */
+export async function readDirectQueues({
+  config,
+  stateStore,
+}: AdminBroker): Promise<DirectQueue[]> {
+  const keys = listDirectQueueKeys(config);
+  if (keys.length === 0) return [];
+  const views = await viewRows(stateStore).list();
+  const routes = new Map(views.map(({ id, value }) => [id, value.direct]));
+  return keys.map((destination) => {
+    const to = routes.get(destination);
+    return { broker: config.broker, destination, ...(to && { to }) };
+  });
 }

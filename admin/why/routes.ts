@@ -1,8 +1,10 @@
 import { explainHandover } from "../../core/broker/handover/explain.ts";
 import { getConnectorFilter } from "../../core/config/connector-filter.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
 import {
   countBlockers,
   createBlocker,
+  createNote,
   type FlowCause,
   withoutRepeats,
 } from "../../core/explain/cause.ts";
@@ -29,7 +31,6 @@ import {
 } from "./brokers.ts";
 import { explainDirectSends } from "./direct.ts";
 import { traceHomeRoute } from "./home.ts";
-import { explainScheduled } from "./scheduled.ts";
 import {
   explainClientSubscription,
   explainLinkSubscription,
@@ -231,4 +232,22 @@ function toRoute(to: BrokerId, path: readonly BrokerId[], causes: readonly FlowC
     flows: countBlockers(causes) === 0,
     causes: withoutRepeats(causes).sort((a, b) => Number(b.blocking) - Number(a.blocking)),
   };
+}
+
+/** A scheduled message waits at its producer's broker, which need not be on the route. */
+function explainScheduled({ brokers, message }: FlowQuestion): FlowCause[] {
+  const key = toDestinationKey(message.destination);
+  return [...brokers].flatMap(([broker, { scheduled }]) => {
+    if (!scheduled) return [];
+    const { count, isComplete, nextDueAt } = scheduled;
+    return createNote(
+      "scheduled",
+      broker,
+      `Broker ${broker} holds ${isComplete ? "" : "at least "}${count} scheduled ` +
+        `message${count === 1 ? "" : "s"} for ${key}. The next is due at ` +
+        `${new Date(nextDueAt).toISOString()}.`,
+      "None is needed. Each is routed when it is due, unless you cancel it.",
+      ["scheduled", "list", "--destination", key, "--broker", broker],
+    );
+  });
 }

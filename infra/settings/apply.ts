@@ -12,7 +12,6 @@ import { visitResources } from "../constructs/visit.ts";
 import { addOperatorPolicies } from "../iam/operators.ts";
 import { addDashboard } from "./dashboard.ts";
 import { encryptResources, grantKeys, listReachableKeys } from "./encryption.ts";
-import { setSystemLogLevel } from "./logging.ts";
 import { addNotifications } from "./notifications.ts";
 import { omitUnavailableProperties } from "./regions.ts";
 
@@ -88,4 +87,24 @@ function addBoundary(stack: Stack, { local }: Topology, nameOrArn: string): void
   visitResources(stack, CfnRole, (role) => {
     role.permissionsBoundary ??= policyArn;
   });
+}
+
+/**
+ * Applies `systemLogLevel`, which requires Lambda's JSON log format.
+ *
+ * In that format, Lambda also filters the function's own lines. It counts an embedded metric as
+ * INFO, so a higher application level would drop every metric. The logger applies `logLevel`
+ * itself.
+ */
+function setSystemLogLevel(
+  handler: CfnFunction,
+  { systemLogLevel, logLevel }: DeploymentSettings,
+): void {
+  if (systemLogLevel !== "warn") return;
+  handler.addPropertyOverride("LoggingConfig.LogFormat", "JSON");
+  handler.addPropertyOverride("LoggingConfig.SystemLogLevel", "WARN");
+  handler.addPropertyOverride(
+    "LoggingConfig.ApplicationLogLevel",
+    logLevel === "debug" ? "DEBUG" : "INFO",
+  );
 }
