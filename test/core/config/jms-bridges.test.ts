@@ -7,7 +7,7 @@ const topic = { broker: "us", destination: "topic://prices" };
 const arn = "arn:aws:sqs:us-east-1:123456789012:legacy";
 
 /** Builds a network with one bridge, by default from a queue on `us` to a queue on `eu`. */
-function aBridge(bridge: object = {}, us: object = {}) {
+function aBridgedNetwork(bridge: object = {}, us: object = {}) {
   return aNetwork(us, {
     jmsBridges: [
       {
@@ -22,7 +22,7 @@ function aBridge(bridge: object = {}, us: object = {}) {
 }
 
 function parseBridge(bridge: object = {}) {
-  return parseValidNetwork(aBridge(bridge)).jmsBridges[0];
+  return parseValidNetwork(aBridgedNetwork(bridge)).jmsBridges[0];
 }
 
 describe("a JMS bridge", () => {
@@ -42,7 +42,7 @@ describe("a JMS bridge", () => {
   });
 
   test("declares both endpoints and a consumer of its source", () => {
-    const network = parseValidNetwork(aBridge({ source: topic }));
+    const network = parseValidNetwork(aBridgedNetwork({ source: topic }));
     const [us, eu] = ["us", "eu"].map((id) => getBrokerConfig(network, brokerId(id)));
     expect([us?.topics, us?.consumers, eu?.queues, eu?.consumers]).toEqual([
       ["prices"],
@@ -60,13 +60,13 @@ describe("a JMS bridge", () => {
   });
 
   test("is deployed only to its source and target brokers", () => {
-    const network = parseValidNetwork(aBridge());
+    const network = parseValidNetwork(aBridgedNetwork());
     expect(
       ["us", "eu", "ap"].map((id) => getBrokerConfig(network, brokerId(id)).jmsBridges?.length),
     ).toEqual([1, 1, 0]);
   });
 
-  test("whose source is an ARN runs at the broker of that region", () => {
+  test("runs at the broker in the region of its source's ARN", () => {
     expect(parseBridge({ source: { arn } })).toMatchObject({ owner: "us", source: { arn } });
   });
 
@@ -78,7 +78,7 @@ describe("a JMS bridge", () => {
 
 describe("J16 maxBatchTime -1 waits for a full batch as long as Lambda does", () => {
   test.for([
-    { rule: "a batch of one is full at once", maxBatchSize: 1, maxBatchTime: -1, seconds: 0 },
+    { rule: "a batch of one does not wait", maxBatchSize: 1, maxBatchTime: -1, seconds: 0 },
     {
       rule: "a larger batch waits at most 300 seconds",
       maxBatchSize: 500,
@@ -91,103 +91,108 @@ describe("J16 maxBatchTime -1 waits for a full batch as long as Lambda does", ()
       maxBatchTime: 1_200,
       seconds: 2,
     },
-    { rule: "a batch of one ignores the time", maxBatchSize: 1, maxBatchTime: 1_200, seconds: 0 },
+    {
+      rule: "a batch of one ignores maxBatchTime",
+      maxBatchSize: 1,
+      maxBatchTime: 1_200,
+      seconds: 0,
+    },
   ])("$rule", ({ maxBatchSize, maxBatchTime, seconds }) => {
     expect(parseBridge({ maxBatchSize, maxBatchTime })?.batchWindow).toBe(seconds);
   });
 });
 
-const at = "jmsBridges.0";
+const bridgePath = "jmsBridges.0";
 describe("reports each bridge error in one line", () => {
   test.for([
     {
       rule: "a missing quality of service",
       bridge: { qualityOfServiceMode: undefined },
-      says: `\`${at}.qualityOfServiceMode\`: is missing; it must be one of AT_MOST_ONCE, DUPLICATES_OK, ONCE_AND_ONLY_ONCE`,
+      error: `\`${bridgePath}.qualityOfServiceMode\`: is missing; it must be one of AT_MOST_ONCE, DUPLICATES_OK, ONCE_AND_ONLY_ONCE`,
     },
     {
       rule: "a misspelt key",
       bridge: { maxBatchsize: 10 },
-      says: `\`${at}.maxBatchsize\` (10): no such key; did you mean \`maxBatchSize\`?`,
+      error: `\`${bridgePath}.maxBatchsize\` (10): no such key; did you mean \`maxBatchSize\`?`,
     },
     {
-      rule: "a connection setting",
+      rule: "an ActiveMQ connection setting",
       bridge: { failoverTimeout: 1 },
-      says: `\`${at}.failoverTimeout\` (1): this ActiveMQ setting does not apply on AWS; remove it`,
+      error: `\`${bridgePath}.failoverTimeout\` (1): this ActiveMQ setting does not apply on AWS; remove it`,
     },
     {
       rule: "a user name on an endpoint",
       bridge: { target: { arn, user: "u" } },
-      says: `\`${at}.target.user\` ("u"): this ActiveMQ setting does not apply on AWS; remove it`,
+      error: `\`${bridgePath}.target.user\` ("u"): this ActiveMQ setting does not apply on AWS; remove it`,
     },
     {
       rule: "a batch time of 0",
       bridge: { maxBatchTime: 0 },
-      says: `\`${at}.maxBatchTime\` (0): must be -1, or milliseconds from 1 to 300000`,
+      error: `\`${bridgePath}.maxBatchTime\` (0): must be -1, or milliseconds from 1 to 300000`,
     },
     {
       rule: "an endpoint with both a broker and an ARN",
       bridge: { target: { broker: "eu", arn } },
-      says: `\`${at}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker, arn }`,
+      error: `\`${bridgePath}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker, arn }`,
     },
     {
       rule: "an endpoint without a destination",
       bridge: { target: { broker: "eu" } },
-      says: `\`${at}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker }`,
+      error: `\`${bridgePath}.target\` (an object): must be { broker, destination }, { arn } or { amqp }, not { broker }`,
     },
     {
       rule: "an unknown broker",
       bridge: { target: { broker: "eo", destination: "q" } },
-      says: `\`${at}.target.broker\` ("eo"): there is no broker "eo"; did you mean \`eu\`?`,
+      error: `\`${bridgePath}.target.broker\` ("eo"): there is no broker "eo"; did you mean \`eu\`?`,
     },
     {
       rule: "a pattern as an endpoint",
       bridge: { source: { broker: "us", destination: "orders.>" } },
-      says: `\`${at}.source.destination\` ("orders.>"): must be one destination: wildcards work only in filters, consume() and subscribe()`,
+      error: `\`${bridgePath}.source.destination\` ("orders.>"): must be one destination: wildcards work only in filters, consume() and subscribe()`,
     },
     {
       rule: "a malformed ARN",
       bridge: { target: { arn: "arn:aws:sqs:us-east-1:12345:legacy" } },
-      says: `\`${at}.target.arn\` ("arn:aws:sqs:us-east-1:12345:legacy"): must be the ARN of an SQS queue or an SNS topic, such as arn:aws:sqs:eu-west-1:123456789012:orders`,
+      error: `\`${bridgePath}.target.arn\` ("arn:aws:sqs:us-east-1:12345:legacy"): must be the ARN of an SQS queue or an SNS topic, such as arn:aws:sqs:eu-west-1:123456789012:orders`,
     },
     {
       rule: "a source in a region without a broker",
       bridge: { source: { arn: arn.replace("us-east-1", "sa-east-1") } },
-      says: `\`${at}.source.arn\` ("${arn.replace("us-east-1", "sa-east-1")}"): must be in a region that has a broker to run the bridge; for other regions, use the JmsBridge construct`,
+      error: `\`${bridgePath}.source.arn\` ("${arn.replace("us-east-1", "sa-east-1")}"): must be in a region that has a broker to run the bridge; for other regions, use the JmsBridge construct`,
     },
     {
-      rule: "a target that is its own source",
+      rule: "a target that equals the source",
       bridge: { target: { broker: "us", destination: "queue://orders" } },
-      says: `\`${at}.target\` (an object): must differ from the source, or messages would loop forever`,
+      error: `\`${bridgePath}.target\` (an object): must differ from the source, or messages would loop forever`,
     },
     {
       rule: "a subscription name without a client id",
       bridge: { source: topic, subscriptionName: "s" },
-      says: `\`${at}.subscriptionName\` ("s"): needs \`clientID\` as well: together they name a durable subscription`,
+      error: `\`${bridgePath}.subscriptionName\` ("s"): needs \`clientID\` as well: together they name a durable subscription`,
     },
     {
       rule: "a client id without a subscription name",
       bridge: { source: topic, clientID: "c" },
-      says: `\`${at}.clientID\` ("c"): needs \`subscriptionName\` as well: together they name a durable subscription`,
+      error: `\`${bridgePath}.clientID\` ("c"): needs \`subscriptionName\` as well: together they name a durable subscription`,
     },
     {
       rule: "a clientID when the source is a queue",
       bridge: { clientID: "c" },
-      says: `\`${at}.clientID\` ("c"): applies only when the source is a broker's topic; remove it`,
+      error: `\`${bridgePath}.clientID\` ("c"): applies only when the source is a broker's topic; remove it`,
     },
-  ])("$rule", ({ bridge, says }) => {
-    expect(listFaults(aBridge(bridge))).toEqual([says]);
+  ])("$rule", ({ bridge, error }) => {
+    expect(listFaults(aBridgedNetwork(bridge))).toEqual([error]);
   });
 
-  test("a subscription to a queue", () => {
-    expect(listFaults(aBridge({ subscriptionName: "s", clientID: "c" }))).toEqual([
-      `\`${at}.subscriptionName\` ("s"): applies only when the source is a broker's topic; remove it`,
-      `\`${at}.clientID\` ("c"): applies only when the source is a broker's topic; remove it`,
+  test("a durable subscription when the source is a queue", () => {
+    expect(listFaults(aBridgedNetwork({ subscriptionName: "s", clientID: "c" }))).toEqual([
+      `\`${bridgePath}.subscriptionName\` ("s"): applies only when the source is a broker's topic; remove it`,
+      `\`${bridgePath}.clientID\` ("c"): applies only when the source is a broker's topic; remove it`,
     ]);
   });
 
   test("two bridges with the same name", () => {
-    const { jmsBridges, ...network } = aBridge() as { jmsBridges?: readonly object[] };
+    const { jmsBridges, ...network } = aBridgedNetwork() as { jmsBridges?: readonly object[] };
     expect(
       listFaults({ ...network, jmsBridges: [...(jmsBridges ?? []), ...(jmsBridges ?? [])] }),
     ).toEqual([
@@ -196,7 +201,7 @@ describe("reports each bridge error in one line", () => {
   });
 
   test("two bridge names that differ only in case", () => {
-    const { jmsBridges = [], ...network } = aBridge() as { jmsBridges?: readonly object[] };
+    const { jmsBridges = [], ...network } = aBridgedNetwork() as { jmsBridges?: readonly object[] };
     expect(
       listFaults({ ...network, jmsBridges: [...jmsBridges, { ...jmsBridges[0], name: "Audit" }] }),
     ).toEqual([
@@ -205,26 +210,26 @@ describe("reports each bridge error in one line", () => {
   });
 
   test("a name too long for an IAM role", () => {
-    const { brokers, jmsBridges } = aBridge({ name: "b".repeat(40) }) as {
+    const { brokers, jmsBridges } = aBridgedNetwork({ name: "b".repeat(40) }) as {
       brokers: object;
       jmsBridges?: readonly object[];
     };
     expect(listFaults({ network: "n".repeat(30), brokers, jmsBridges })).toEqual([
-      `\`${at}.name\` ("${"b".repeat(40)}"): must have at most 16 characters, to fit in an IAM role name with the network and broker names`,
+      `\`${bridgePath}.name\` ("${"b".repeat(40)}"): must have at most 16 characters, to fit in an IAM role name with the network and broker names`,
     ]);
   });
 });
 
 describe("the options of a JMS bridge", () => {
   const roleArn = "arn:aws:iam::123456789012:role/writer";
-  const selecting = { source: { arn }, selector: "a = 1" };
+  const withSelector = { source: { arn }, selector: "a = 1" };
 
   test.for<[object, RegExp]>([
     [{ selector: "a =" }, /selector.*at column/],
-    [selecting, /selector.*needs `unmatched`/],
-    [{ ...selecting, unmatched: "keep" }, /unmatched.*"dead-letter", "discard" or/],
-    [{ ...selecting, unmatched: { arn: "rest" } }, /unmatched.*SQS queue/],
-    [{ ...selecting, unmatched: { arn } }, /unmatched.*loop forever/],
+    [withSelector, /selector.*needs `unmatched`/],
+    [{ ...withSelector, unmatched: "keep" }, /unmatched.*"dead-letter", "discard" or/],
+    [{ ...withSelector, unmatched: { arn: "rest" } }, /unmatched.*SQS queue/],
+    [{ ...withSelector, unmatched: { arn } }, /unmatched.*loop forever/],
     [{ selector: "a = 1", unmatched: "discard" }, /unmatched.*plain SQS queue/],
     [{ durable: false }, /durable.*topic source/],
     [{ maxRetries: -2 }, /maxRetries.*-1 for no limit/],
@@ -239,8 +244,8 @@ describe("the options of a JMS bridge", () => {
     [{ target: { arn, externalId: "shop" } }, /externalId.*needs `roleArn`/],
     [{ target: { arn, encryptionKey: "alias/shop" } }, /encryptionKey.*ARN of a KMS key/],
     [{ paused: true }, /spanmq bridge pause/],
-  ])("rejects %j", ([bridge, says]) => {
-    expect(listFaults(aBridge(bridge))).toEqual([expect.stringMatching(says)]);
+  ])("rejects %j", ([bridge, error]) => {
+    expect(listFaults(aBridgedNetwork(bridge))).toEqual([expect.stringMatching(error)]);
   });
 
   test("J13 accepts an empty selector, explicit defaults and an interval of -1", () => {
@@ -249,8 +254,11 @@ describe("the options of a JMS bridge", () => {
     expect(parseBridge({ failureRetryInterval: -1 })?.maxRetries).toBe(0);
   });
 
-  test("a removed bridge keeps its source but no longer attracts messages", () => {
-    const config = getBrokerConfig(parseValidNetwork(aBridge({ removed: true })), brokerId("us"));
+  test("a removed bridge keeps its source but declares no consumer of it", () => {
+    const config = getBrokerConfig(
+      parseValidNetwork(aBridgedNetwork({ removed: true })),
+      brokerId("us"),
+    );
     expect(config).toMatchObject({ queues: ["orders"], consumers: [] });
   });
 });

@@ -22,32 +22,35 @@ const repeat = (count: number, create: (index: number) => Buffer) =>
   Array.from({ length: count }, (_, index) => create(index));
 const nest = (depth: number): unknown => (depth === 0 ? "x" : [nest(depth - 1)]);
 const hello = encode(0x77, "hello");
-const part = Buffer.alloc(3_000);
-const producer = frames.attach();
-const sendValue = (value: string) => [producer, frames.transfer(0, hex(`005377 ${value}`))];
+const fragment = Buffer.alloc(3_000);
+const attachProducer = frames.attach();
+const framesForValue = (value: string) => [
+  attachProducer,
+  frames.transfer(0, hex(`005377 ${value}`)),
+];
 
 test.for<[string, string, Buffer[]]>([
   ["declares a frame of 4 GB", "maxFrameBytes", [hex("ffffffff 02000000")]],
-  ["declares a frame of no bytes", "not a valid frame header", [hex("00000000 02000000")]],
-  ["sends a SASL frame late", "not a valid frame header", [frames.login("PLAIN", "")]],
+  ["declares a frame of 0 bytes", "not a valid frame header", [hex("00000000 02000000")]],
+  ["sends a SASL frame after opening", "not a valid frame header", [frames.login("PLAIN", "")]],
   ["sends an unknown performative", "could not handle", [frame(encode(0x99, []))]],
   ["opens twice", "Open already received", [frames.open()]],
   ["begins too many sessions", "maxSessions", [frames.begin(1), frames.begin(2)]],
   ["attaches too many links", "maxLinks", repeat(7, (handle) => frames.attach({ handle }))],
-  ["reuses a handle", "handle-in-use", [producer, frames.attach({ name: "other" })]],
+  ["reuses a handle", "handle-in-use", [attachProducer, frames.attach({ name: "other" })]],
   [
     "sends a batch as one message",
     "message format 0x80013700",
     [
-      producer,
+      attachProducer,
       frame(Buffer.concat([encode(0x14, [uint(0), uint(0), null, uint(0x80013700)]), hello])),
     ],
   ],
-  ["sends on no link", "unattached-handle", [frames.transfer(0, hello)]],
+  ["sends without attaching a link", "unattached-handle", [frames.transfer(0, hello)]],
   [
-    "never finishes a message",
+    "exceeds the size limit with an unfinished message",
     "amqp:link:message-size-exceeded",
-    [producer, ...repeat(4, () => frames.transfer(0, part, { more: true }))],
+    [attachProducer, ...repeat(4, () => frames.transfer(0, fragment, { more: true }))],
   ],
   [
     "leaves a message unfinished on each link",
@@ -55,32 +58,40 @@ test.for<[string, string, Buffer[]]>([
     repeat(6, (handle) =>
       Buffer.concat([
         frames.attach({ handle }),
-        ...repeat(3, () => frames.transfer(handle, part, { handle, more: true })),
+        ...repeat(3, () => frames.transfer(handle, fragment, { handle, more: true })),
       ]),
     ),
   ],
   [
-    "ignores its credit",
+    "sends more messages than its credit allows",
     "transfer-limit-exceeded",
-    [producer, ...repeat(11, (id) => frames.transfer(id, hello))],
+    [attachProducer, ...repeat(11, (id) => frames.transfer(id, hello))],
   ],
   [
     "grants itself credit",
     "transfer-limit-exceeded",
-    [producer, frames.flow(1_000, true), ...repeat(11, (id) => frames.transfer(id, hello))],
+    [attachProducer, frames.flow(1_000, true), ...repeat(11, (id) => frames.transfer(id, hello))],
   ],
-  ["nests a message", "maxNestingDepth", [producer, frames.transfer(0, encode(0x77, nest(33)))]],
-  ["nests a frame", "maxNestingDepth", [frame(encode(0x13, [nest(33)]))]],
-  ["nests descriptors", "maxNestingDepth", [frame(Buffer.alloc(4_000))]],
+  [
+    "exceeds the nesting limit in a message",
+    "maxNestingDepth",
+    [attachProducer, frames.transfer(0, encode(0x77, nest(33)))],
+  ],
+  ["exceeds the nesting limit in a frame", "maxNestingDepth", [frame(encode(0x13, [nest(33)]))]],
+  ["exceeds the nesting limit with descriptors", "maxNestingDepth", [frame(Buffer.alloc(4_000))]],
   [
     "declares 4 billion nulls in a frame",
     "more than 2000",
     [frame(hex("f0 00000005 ffffffff 40"))],
   ],
-  ["declares 4 billion nulls", "more than 250000", sendValue("f0 00000005 ffffffff 40")],
-  ["declares a huge list", "longer than its frame", sendValue("d0 00000005 ffffffff 40")],
-  ["declares a huge string", "longer than its frame", sendValue("b1 ffffffff 41")],
-  ["declares a wrong size", "wrong size", sendValue("c0 09 01 40")],
+  [
+    "declares 4 billion nulls in a message",
+    "more than 250000",
+    framesForValue("f0 00000005 ffffffff 40"),
+  ],
+  ["declares a huge list", "longer than its frame", framesForValue("d0 00000005 ffffffff 40")],
+  ["declares a huge string", "longer than its frame", framesForValue("b1 ffffffff 41")],
+  ["declares the wrong size for a list", "wrong size", framesForValue("c0 09 01 40")],
   [
     "settles 4 billion deliveries",
     "must name 1 to",
@@ -93,11 +104,11 @@ test.for<[string, string, Buffer[]]>([
   ],
 ])("closes only the connection that %s", async ([, error, bytes]) => {
   const { port, problems, messages } = await startListener({ limits });
-  const bystander = await connectClient(port);
+  const otherClient = await connectClient(port);
   expect(await sendUntilClosed(port, opening, ...bytes)).toContain(error);
   expect(problems).toEqual([expect.stringContaining(error)]);
   expect(messages.length).toBeLessThanOrEqual(10);
-  await bystander.send("still here");
+  await otherClient.send("still here");
 });
 
 test.for<[string, Buffer]>([
@@ -110,7 +121,7 @@ test.for<[string, Buffer]>([
   expect(peers).toEqual([]);
 });
 
-test("joins a message of the largest size from many frames, and announces that size", async () => {
+test("reassembles a message of the maximum size from many frames, and announces that size", async () => {
   const { port, messages } = await startListener({ limits });
   const client = await connectClient(port);
   const overhead = rhea.message.encode({ body: "x".repeat(300) }).length - 300;
@@ -128,7 +139,7 @@ test("reads frames that arrive one byte at a time, and drops an aborted message"
   const client = await connectRaw(port);
   const bytes = Buffer.concat([
     opening,
-    producer,
+    attachProducer,
     frames.transfer(0, hello.subarray(0, 4), { more: true }),
     frames.transfer(0, hello, { more: true, aborted: true }),
     frames.transfer(1, Buffer.alloc(0), { more: true }),
@@ -140,21 +151,25 @@ test("reads frames that arrive one byte at a time, and drops an aborted message"
   expect(messages).toEqual([Buffer.alloc(0), hello]);
 });
 
-test("limits the incomplete messages of all connections together", async () => {
+test("applies maxBufferedBytes to the incomplete messages of all connections", async () => {
   const { port, listener, messages } = await startListener({ limits: { maxBufferedBytes: 5_000 } });
-  const start = [
+  const incompleteSend = [
     opening,
-    producer,
+    attachProducer,
     frames.transfer(0, hello),
-    frames.transfer(1, part, { more: true }),
+    frames.transfer(1, fragment, { more: true }),
   ];
   const first = await connectRaw(port);
-  first.send(...start);
+  first.send(...incompleteSend);
   await eventually(() => messages).toHaveLength(1);
-  expect(await sendUntilClosed(port, ...start, frames.close())).toContain("maxBufferedBytes");
+  expect(await sendUntilClosed(port, ...incompleteSend, frames.close())).toContain(
+    "maxBufferedBytes",
+  );
   first.socket.destroy();
   await eventually(() => listener.connectionCount).toBe(0);
-  expect(await sendUntilClosed(port, ...start, frames.close())).not.toContain("maxBufferedBytes");
+  expect(await sendUntilClosed(port, ...incompleteSend, frames.close())).not.toContain(
+    "maxBufferedBytes",
+  );
 });
 
 test("handles every frame of a client that ends its socket without waiting", async () => {
@@ -170,12 +185,12 @@ test("handles every frame of a client that ends its socket without waiting", asy
   );
   const client = await connectRaw(port);
   const transfers = repeat(10, (id) => frames.transfer(id, hello));
-  client.socket.end(Buffer.concat([opening, producer, ...transfers, frames.close()]));
+  client.socket.end(Buffer.concat([opening, attachProducer, ...transfers, frames.close()]));
   await client.closed;
   expect(messages).toHaveLength(10);
 });
 
-test("counts only the links that are attached", async () => {
+test("does not count closed links towards maxLinks", async () => {
   const { port, problems } = await startListener({ limits: { maxLinks: 1 } });
   const { connection } = await connectClient(port);
   for (let count = 0; count < 3; count++) {
@@ -199,7 +214,7 @@ test("refuses a connection beyond the limit until another closes", async () => {
   await (await connectClient(port)).send("hello");
 });
 
-test("closes a silent connection", async () => {
+test("closes a connection that is idle for idleTimeoutMs", async () => {
   const { port } = await startListener({ limits: { idleTimeoutMs: 100 } });
   expect(await sendUntilClosed(port, opening)).toContain("idleTimeoutMs");
 });
@@ -229,26 +244,29 @@ test("stops reading from a client that does not read, and resumes when it does",
   await eventually(() => messages).toHaveLength(3);
 });
 
-test.for(["message", "settled"])("survives a %s handler that throws", async (event) => {
-  const { port } = await startListener(
-    {},
-    {
-      onPeer({ connection }) {
-        connection.on("sendable", ({ sender }: EventContext) => sender?.send({ body: "x" }));
-        connection.prependListener(event, () => {
-          throw new Error("a fault in the service");
-        });
+test.for(["message", "settled"])(
+  "keeps accepting connections after a %s handler throws",
+  async (event) => {
+    const { port } = await startListener(
+      {},
+      {
+        onPeer({ connection }) {
+          connection.on("sendable", ({ sender }: EventContext) => sender?.send({ body: "x" }));
+          connection.prependListener(event, () => {
+            throw new Error("a fault in the service");
+          });
+        },
       },
-    },
-  );
-  const { connection, ended, send } = await connectClient(port);
-  connection.open_receiver("q");
-  send("x").catch(() => {});
-  await ended;
-  await connectClient(port);
-});
+    );
+    const { connection, ended, send } = await connectClient(port);
+    connection.open_receiver("q");
+    send("x").catch(() => {});
+    await ended;
+    await connectClient(port);
+  },
+);
 
-test("drains: refuses new clients, finishes work, then closes with connection:forced", async () => {
+test("on close, refuses new clients, finishes work, then sends connection:forced", async () => {
   const work = withResolvers<void>();
   const { port, listener } = await startListener({}, { drain: () => work.promise });
   const client = await connectClient(port);
@@ -261,8 +279,11 @@ test("drains: refuses new clients, finishes work, then closes with connection:fo
 });
 
 test("ends a drain at its deadline, even if the client keeps its socket open", async () => {
-  const never = () => new Promise<void>(() => {});
-  const { port, listener, peers } = await startListener({ drainTimeoutMs: 20 }, { drain: never });
+  const neverFinish = () => new Promise<void>(() => {});
+  const { port, listener, peers } = await startListener(
+    { drainTimeoutMs: 20 },
+    { drain: neverFinish },
+  );
   const client = await connectRaw(port);
   client.socket.allowHalfOpen = true;
   client.send(opening);
