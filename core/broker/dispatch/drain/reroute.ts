@@ -14,13 +14,12 @@ import { recoverParked } from "../../standby/drain.ts";
 import type { IntakePorts } from "../intake/intake.ts";
 import { planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage } from "../plan/virtual.ts";
-import { adviseOfMessages } from "../send/advisories.ts";
-import { deliverMessages } from "../send/deliver.ts";
-import { getPlanTarget, requiresSend } from "../send/requests.ts";
-import { deliverRun, planRun } from "../send/run.ts";
+import { type RoutingInput, type RoutingMode, routeMessages } from "../send/pipeline.ts";
+import { getPlanTarget } from "../send/requests.ts";
+import { planRun } from "../send/run.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
 import { createDecoder } from "../shared/source.ts";
-import type { MessageDeliveryResult, PlannedMessage, RoutableMessage } from "../shared/types.ts";
+import type { PlannedMessage, RoutableMessage } from "../shared/types.ts";
 import { resendPack, resendToLink, type UndeliveredQueue } from "./resend.ts";
 import { type RerouteResult, toRerouteResult } from "./result.ts";
 
@@ -61,7 +60,8 @@ export async function rerouteRecords(
     processRun: async (run) => {
       if (queue.to === "undelivered")
         return isRecovery ? [] : resendPack(batch.ports, broker, queue, run, now);
-      return queue.to === "set-aside" ? [] : rerouteRun(batch, queue, run, hasTimeLeft);
+      if (queue.to === "set-aside") return [];
+      return rerouteBacklog(batch, queue, run, { kind: "run", hasTimeLeft });
     },
     blocksGroup: ({ status }) => status !== "moved",
     onBlocked: (record, blocker) => ({ ...blocker, record }),
@@ -107,27 +107,22 @@ async function retrySetAside(
   });
 }
 
+/** For a run, returns the results of the leading records that it started. */
 async function rerouteBacklog(
   { ports, broker, now }: Batch,
   queue: RoutedQueue,
   records: readonly BacklogRecord[],
+  mode: RoutingMode = { kind: "wave" },
 ): Promise<readonly RerouteResult[]> {
-  const messages = decodeRecords(ports, broker, queue, records);
-  const forwarded = await Promise.all(
-    messages.map((routable) => forwardIfComposite(ports, broker.config, routable, now)),
-  );
-  const planned = await planRoutes(ports, forwarded.flat(), broker, now);
-  notePlans(ports.copies, messages, planned);
+  const input = createRoutingInput({ ports, broker, now }, queue, records);
+  const { planned, results } = await routeMessages(ports, input, mode, now);
   const getClaimKey = createClaimKeyResolver(queue);
-  const leaving = planned.filter((entry) => !staysInQueue(queue, entry));
-  const delivered = await moveMessages({ ports, broker, now }, queue, leaving);
-  const keys = leaving.filter(requiresSend).map(getClaimKey);
-  const results = new Map(keys.map((key, index) => [key, delivered[index]]));
-  await requestMissingTargets(ports, planned);
-  return records.map((record) => {
+  const byKey = new Map(results.map((result) => [result.delivery.key, result]));
+  const started = mode.kind === "run" ? records.slice(0, results.length) : records;
+  return started.map((record) => {
     const parts = planned
       .filter(({ ref }) => ref === record.ref)
-      .map((entry) => toRerouteResult(record, entry, results.get(getClaimKey(entry)), now));
+      .map((entry) => toRerouteResult(record, entry, byKey.get(getClaimKey(entry)), now));
     // A composite has one part for each target. Its record stays until all of them have moved.
     return (
       parts.find(({ status }) => status !== "moved") ?? parts[0] ?? { record, status: "stays" }
@@ -135,21 +130,32 @@ async function rerouteBacklog(
   });
 }
 
-/** Returns the results of the leading records that form a run. The others are not started. */
-async function rerouteRun(
+function createRoutingInput(
   { ports, broker, now }: Batch,
-  queue: BacklogQueue,
+  queue: RoutedQueue,
   records: readonly BacklogRecord[],
-  hasTimeLeft: () => boolean,
-): Promise<readonly RerouteResult[]> {
+): RoutingInput {
   const messages = decodeRecords(ports, broker, queue, records);
-  const planned = await planRun(ports, records, messages, broker, now);
-  if (planned.some((entry) => staysInQueue(queue, entry))) return [];
-  const deliver: typeof deliverMessages = (...input) => deliverRun(...input, hasTimeLeft);
-  const delivered = await moveMessages({ ports, broker, now }, queue, planned, deliver);
-  return delivered.map((result, index) =>
-    toRerouteResult(records[index] as BacklogRecord, planned[index] as PlannedMessage, result, now),
-  );
+  const getClaimKey = createClaimKeyResolver(queue);
+  const leaves = (entry: PlannedMessage): boolean => !staysInQueue(queue, entry);
+  return {
+    messages,
+    planWave: async () => {
+      const forwarded = await Promise.all(
+        messages.map((routable) => forwardIfComposite(ports, broker.config, routable, now)),
+      );
+      return planRoutes(ports, forwarded.flat(), broker, now);
+    },
+    planRuns: async () => {
+      const run = await planRun(ports, records, messages, broker, now);
+      return run.every(leaves) ? [run] : [];
+    },
+    noteCopies: (received, planned) => notePlans(ports.copies, received, planned),
+    getDeliveryOptions: () => ({ getClaimKey, onRejection: "leave", broker }),
+    // `copies` counts renewals within one queue, so it restarts when the message leaves.
+    prepareSends: (sends) =>
+      sends.filter(leaves).map((entry) => ({ ...entry, message: { ...entry.message, copies: 0 } })),
+  };
 }
 
 function decodeRecords(
@@ -168,23 +174,6 @@ function decodeRecords(
   });
 }
 
-/** Carries out the plans of a wave or a run, and returns the results of its sends. */
-async function moveMessages(
-  { ports, broker, now }: Batch,
-  queue: RoutedQueue,
-  planned: readonly PlannedMessage[],
-  deliver = deliverMessages,
-): Promise<readonly MessageDeliveryResult[]> {
-  const getClaimKey = createClaimKeyResolver(queue);
-  // `copies` counts renewals within one queue, so it restarts when the message leaves.
-  const leaving = planned
-    .filter(requiresSend)
-    .map((entry) => ({ ...entry, message: { ...entry.message, copies: 0 } }));
-  const results = await deliver(ports, { getClaimKey, onRejection: "leave", broker }, leaving, now);
-  await adviseOfMessages(ports, broker, planned, results, now);
-  return results;
-}
-
 /**
  * Replaces a message that was sent straight to a composite's SQS queue with derived ones. A message
  * that the queue's own consumers may receive, or that matches no target, is left as it is.
@@ -198,17 +187,6 @@ async function forwardIfComposite(
   if (!mayWithhold(config, routable.message.destination)) return [routable];
   const { isWithheld, derived } = await expandMessage(ports, config, routable, now);
   return isWithheld && derived.length > 0 ? derived : [routable];
-}
-
-async function requestMissingTargets(
-  { events, identity }: IntakePorts,
-  planned: readonly PlannedMessage[],
-): Promise<void> {
-  for (const { plan, message } of planned) {
-    if (plan.reason !== "unknown-destination") continue;
-    const destination = toDestinationKey(message.destination);
-    await events.send([{ to: identity.self, event: { event: "create", destination } }]);
-  }
 }
 
 /**

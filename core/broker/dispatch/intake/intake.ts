@@ -1,11 +1,9 @@
 import { processInWaves } from "../../../delivery/waves.ts";
-import { toDestinationKey } from "../../../destination/destination.ts";
 import { groupBy } from "../../../group-by.ts";
 import { findDemotion } from "../../../link/demotion.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import { unpackRecord } from "../../../message/pack.ts";
-import type { ControlEvent } from "../../../model/events.ts";
 import type { BodyStore } from "../../../ports/bodies.ts";
 import type { SendResult } from "../../../ports/send.ts";
 import type { Subscriptions } from "../../../ports/subscriptions.ts";
@@ -36,10 +34,16 @@ import {
 import { planFeedRoutes } from "../plan/feed.ts";
 import { type PlanPorts, planRoutes, splitByDestination } from "../plan/planner.ts";
 import { expandMessage, unexpanded } from "../plan/virtual.ts";
-import { adviseOfMessages } from "../send/advisories.ts";
-import { type DeliveryPorts, deliverMessages, wasRejectedAs } from "../send/deliver.ts";
+import { type DeliveryPorts, wasRejectedAs } from "../send/deliver.ts";
+import {
+  type RoutingInput,
+  type RoutingMode,
+  type RoutingResult,
+  requestDestinations,
+  routeMessages,
+} from "../send/pipeline.ts";
 import { requiresSend } from "../send/requests.ts";
-import { deliverRun, planFeedRuns, planRun } from "../send/run.ts";
+import { planFeedRuns, planRun } from "../send/run.ts";
 import { deadLetterUndecodable } from "../send/undecodable.ts";
 import { createSettleExemption } from "../send/unsettled.ts";
 import { createEventBuffer } from "../shared/event-buffer.ts";
@@ -147,42 +151,65 @@ async function dispatchWave(
   const decoded = await decodeWave(ports, source, records);
   return routeUnlessCancelled(ports, decoded, now, async (kept) => {
     const wave = await mergeRepeatedSends(ports, kept, now);
-    return routeWhenDue(ports, wave, now, (due) => routeWave(ports, due, now, isWholeBatch));
+    const mode = { kind: "wave", isWholeBatch } as const;
+    return routeWhenDue(ports, wave, now, (due) => routeArrivals(ports, due, mode, now));
   });
 }
 
-async function routeWave(
+/** Returns the outcomes of the leading records that form a run. The others are not started. */
+async function dispatchRun(
   ports: IntakePorts,
-  wave: Wave,
+  source: IntakeSource,
+  records: readonly TransportRecord[],
   now: number,
-  isWholeBatch: boolean,
+  hasTimeLeft: () => boolean,
 ): Promise<readonly RecordOutcome[]> {
-  const messages = listMessages(wave);
-  const routed = await planWave(ports, wave, messages, now);
-  const ordered = await keepBehindSetAside(ports, routed, wave.broker, now);
-  const planned = await reportOrderRisks(ports, ordered, now);
-  noteArrivals(ports, wave, messages, planned);
-  if (isWholeBatch) startUnlessEntriesFollow(ports.copies, planned);
-  const needsNoSettle = createSettleExemption(wave, planned);
-  const options = { ...createDeliveryOptions(ports, wave), needsNoSettle };
-  const results = await deliverMessages(ports, options, planned.filter(requiresSend), now);
-  return finishWave(ports, wave, planned, results, now);
+  // This source has only consumers' reports.
+  if (source.kind === "exhausted") return [];
+  if (records.some(({ ref }) => findBodyPlan(ports.fetchedBodies, ref))) return [];
+  const wave = await mergeRepeatedSends(ports, await decodeWave(ports, source, records), now);
+  return routeArrivals(ports, wave, { kind: "run", hasTimeLeft }, now);
 }
 
-/** The steps that follow the sends, for a wave and for a run. */
-async function finishWave(
+async function routeArrivals(
   ports: IntakePorts,
-  { source, broker, records, arrivals }: Wave,
-  planned: readonly PlannedMessage[],
-  results: readonly MessageDeliveryResult[],
+  wave: Wave,
+  mode: RoutingMode & { readonly isWholeBatch?: boolean },
+  now: number,
+): Promise<readonly RecordOutcome[]> {
+  const messages = listMessages(wave);
+  const input: RoutingInput = {
+    messages,
+    planWave: () => planWave(ports, wave, messages, now),
+    planRuns: () => planRuns(ports, wave, messages, now),
+    noteCopies: (received, planned) => {
+      noteArrivals(ports, wave, received, planned);
+      if (mode.isWholeBatch) startUnlessEntriesFollow(ports.copies, planned);
+    },
+    getDeliveryOptions: (planned) => createDeliveryOptions(ports, wave, planned),
+  };
+  const routed = await routeMessages(ports, input, mode, now);
+  if (mode.kind === "wave") return finishRecords(ports, wave, routed, now);
+  // No run formed, so the records are routed in waves.
+  if (routed.results.length === 0) return [];
+  const started = { ...wave, arrivals: wave.arrivals.slice(0, Math.max(...routed.startedCounts)) };
+  return toRunOutcomes(await finishRecords(ports, started, routed, now), routed.startedCounts);
+}
+
+/** Handles the records that are not messages, reports failed targets, and returns all outcomes. */
+async function finishRecords(
+  ports: IntakePorts,
+  { source, records, arrivals }: Wave,
+  { planned, results }: RoutingResult,
   now: number,
 ): Promise<readonly RecordOutcome[]> {
   const unsent = planned.filter((entry) => !requiresSend(entry));
   const sourceName = getSourceName(source);
   const deadLetters = await deadLetterUndecodable(ports.targets, sourceName, records, arrivals);
   const confirmations = await confirmSubscriptions(ports.subscriptions, arrivals);
-  await adviseOfMessages(ports, broker, planned, results, now);
-  await notifyControl(ports, arrivals, unsent, results);
+  await forwardProbes(ports, arrivals);
+  const deleted = results.filter(isDestinationDeleted).map(({ delivery }) => delivery);
+  await requestDestinations(ports, deleted);
   await reportFailingTargets(ports, records, results, now);
   const resultsByRef = groupBy([...results, ...unsent], (result) =>
     "outcome" in result ? result.delivery.ref : result.ref,
@@ -195,46 +222,6 @@ async function finishWave(
       records[index]?.receiveCount ?? 1,
     ),
   );
-}
-
-/**
- * Returns the outcomes of the leading records that form a run, or on a feed, one run per route. The
- * others are not started.
- */
-async function dispatchRun(
-  ports: IntakePorts,
-  source: IntakeSource,
-  records: readonly TransportRecord[],
-  now: number,
-  hasTimeLeft: () => boolean,
-): Promise<readonly RecordOutcome[]> {
-  // This source has only consumers' reports.
-  if (source.kind === "exhausted") return [];
-  if (records.some(({ ref }) => findBodyPlan(ports.fetchedBodies, ref))) return [];
-  const wave = await mergeRepeatedSends(ports, await decodeWave(ports, source, records), now);
-  const messages = listMessages(wave);
-  // A run skips `keepBehindSetAside`, so it would overtake the messages that are set aside.
-  const destination = messages[0]?.message.destination;
-  const to = destination?.kind === "topic" ? "topic" : "queue";
-  if (destination && findSetAsideEntry(wave.broker, { to, destination })) return [];
-  const runs =
-    source.kind === "feed"
-      ? await planFeedRuns(ports, source, records, messages, wave.broker, now)
-      : [await planRun(ports, records, messages, wave.broker, now)];
-  const [firstRun = []] = runs;
-  if (firstRun.length === 0) return [];
-  const planned = runs.flat();
-  if (!(await reportOrderRisks(ports, planned, now)).every(requiresSend)) return [];
-  noteArrivals(ports, wave, firstRun, planned);
-  const options = createDeliveryOptions(ports, wave);
-  const deliveries = runs.map((run) => deliverRun(ports, options, run, now, hasTimeLeft));
-  // After an error, no other run may go on sending once the invocation has ended.
-  await Promise.allSettled(deliveries);
-  const resultsByRun = await Promise.all(deliveries);
-  const startedCounts = resultsByRun.map(({ length }) => length);
-  const started = { ...wave, arrivals: wave.arrivals.slice(0, Math.max(...startedCounts)) };
-  const outcomes = await finishWave(ports, started, planned, resultsByRun.flat(), now);
-  return toRunOutcomes(outcomes, startedCounts);
 }
 
 async function decodeWave(
@@ -302,7 +289,7 @@ async function planWave(
     );
   // Messages from the feed have already been published. They go only to the subscribers that SNS
   // does not deliver to directly, such as rate-limited links.
-  return [
+  const planned = [
     ...(source.kind === "feed"
       ? await planFeedRoutes(ports, originals, broker, now, source.isTopicFeed)
       : await planRoutes(ports, originals, broker, now)),
@@ -310,13 +297,37 @@ async function planWave(
     ...withheld,
     ...withoutBody,
   ];
+  return reportOrderRisks(ports, await keepBehindSetAside(ports, planned, broker, now), now);
 }
 
-function createDeliveryOptions(ports: IntakePorts, wave: Wave): DeliveryOptions {
+async function planRuns(
+  ports: IntakePorts,
+  { source, broker, records }: Wave,
+  messages: readonly RoutableMessage[],
+  now: number,
+): Promise<readonly (readonly PlannedMessage[])[]> {
+  // A run skips `keepBehindSetAside`, so it would overtake the messages that are set aside.
+  const destination = messages[0]?.message.destination;
+  const to = destination?.kind === "topic" ? "topic" : "queue";
+  if (destination && findSetAsideEntry(broker, { to, destination })) return [];
+  const runs =
+    source.kind === "feed"
+      ? await planFeedRuns(ports, source, records, messages, broker, now)
+      : [await planRun(ports, records, messages, broker, now)];
+  const reported = await reportOrderRisks(ports, runs.flat(), now);
+  return reported.every(requiresSend) ? runs : [];
+}
+
+function createDeliveryOptions(
+  ports: IntakePorts,
+  wave: Wave,
+  planned: readonly PlannedMessage[],
+): DeliveryOptions {
   return {
     getClaimKey: createArrivalKeyResolver(wave, ports.identity.hash),
     // If a link rejects a message, store it on this broker to be forwarded later.
     onRejection: "hold",
+    needsNoSettle: createSettleExemption(wave, planned),
     setAsideCounters: ports.counters,
     broker: wave.broker,
     unpackedRefs: new Set(wave.records.flatMap(({ ref, packRef }) => (packRef ? [ref] : []))),
@@ -342,28 +353,13 @@ async function confirmSubscriptions(
   return new Map(await Promise.all(sendResults));
 }
 
-/** Passes link probes to the control function, and asks it to create missing destinations. */
-async function notifyControl(
+/** Passes link probes to the control function. */
+async function forwardProbes(
   { identity, events }: IntakePorts,
   arrivals: readonly Arrival[],
-  unsent: readonly PlannedMessage[],
-  results: readonly MessageDeliveryResult[],
 ): Promise<void> {
-  const hellos = arrivals.flatMap((arrival): ControlEvent[] =>
-    arrival.arrival === "probe" ? [{ event: "hello", hello: arrival.hello }] : [],
-  );
-  const unknown = unsent.filter(
-    ({ plan }) => plan.action === "retry" && plan.reason === "unknown-destination",
-  );
-  const deleted = results.filter(isDestinationDeleted).map(({ delivery }) => delivery);
-  const missing = new Set(
-    [...unknown, ...deleted].map(({ message }) => toDestinationKey(message.destination)),
-  );
-  const creates = [...missing].map(
-    (destination): ControlEvent => ({ event: "create", destination }),
-  );
-  const outgoing = [...hellos, ...creates].map((event) => ({ to: identity.self, event }));
-  if (outgoing.length > 0) await events.send(outgoing);
+  for (const { hello } of arrivals.filter((arrival) => arrival.arrival === "probe"))
+    await events.send([{ to: identity.self, event: { event: "hello", hello } }]);
 }
 
 function isDestinationDeleted(result: MessageDeliveryResult): boolean {
