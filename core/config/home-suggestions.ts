@@ -16,7 +16,7 @@ export function suggestHomes(network: Network): string[] {
     if (ids.length < 2 || homed.includes(name)) return [];
     return (
       `the brokers ${ids.join(", ")} declare ${key} without a home, so its messages can overtake ` +
-      "each other when consumers change. To keep their order, add this to `defaults.destinationPolicies`: " +
+      "each other when consumers or routes change. To keep their order, add this to `defaults.destinationPolicies`: " +
       `{ "destination": "${key}", "home": "${ids[0]}" }, or name another of them as the home`
     );
   });

@@ -19,8 +19,8 @@ export type DemandUse = "routing" | "publishing";
  * dropped, as in ActiveMQ.
  *
  * The result keeps every group, so that other brokers can still check each path. The first folded
- * group gets count 1 and the union of the selectors. The other folded groups get count 0. A
- * published union takes only their own selectors.
+ * group gets count 1 and the union of the selectors. The other folded groups get count 0. When
+ * the demand is published, they add only their own consumers' selectors to the union.
  */
 export function foldDemand(
   connector: NetworkConnector,
