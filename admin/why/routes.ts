@@ -245,7 +245,7 @@ function explainScheduled({ brokers, message }: FlowQuestion): FlowCause[] {
       broker,
       `Broker ${broker} holds ${isComplete ? "" : "at least "}${count} scheduled ` +
         `message${count === 1 ? "" : "s"} for ${key}. The next is due at ` +
-        `${new Date(nextDueAt).toISOString()}.`,
+        `${new Date(nextDueAt).toISOString()}. This may omit messages due within 15 minutes.`,
       "None is needed. Each is routed when it is due, unless you cancel it.",
       ["scheduled", "list", "--destination", key, "--broker", broker],
     );

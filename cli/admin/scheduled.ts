@@ -73,6 +73,7 @@ async function runList(flags: ScheduledFlags, command: Command): Promise<void> {
   if (withMessages && !flags.json && listing.items.length > 0) printMessages(listing);
   else printListing(listing, flags, "scheduled messages", columns);
   if (listing.items.length === limit) printStatus("There may be more. Raise --limit to see them.");
+  if (!flags.json) printStatus("Messages due within 15 minutes may not be listed.");
 }
 
 function printMessages(listing: Listing<ScheduledInfo>): void {

@@ -145,6 +145,7 @@ test("shows scheduled messages in why and purge, until they are cancelled", asyn
     blocking: false,
     message: expect.stringMatching(/a holds 2 scheduled messages.* 2026-01-01T01:03:00.000Z/),
   });
+  expect(routes[0]?.causes.at(-1)?.message).toContain("due within 15 minutes");
   expect(await admin.purge({ broker: "a", destination })).toEqual({ purged: 0, scheduled: 2 });
 
   await cancelScheduled(net, "a", [id]);

@@ -45,6 +45,9 @@ test("delays, lists, cancels and releases messages on a local network", async ()
   );
   expect((await admin.listScheduled({ limit: 1 })).items[0]?.id).not.toBe(id);
   expect((await run("scheduled", "list", "--destination", "orders.>")).stdout).toContain(id);
+  expect((await run("scheduled", "list", "--destination", "x")).stderr).toContain(
+    "due within 15 minutes",
+  );
   expect((await run("scheduled", "list", "--limit", "1", "--messages")).stdout).toContain(
     "later😀",
   );
