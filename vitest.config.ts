@@ -44,6 +44,7 @@ const projects: Readonly<Record<string, Project>> = {
   simulate: { timeoutMs: 240_000, isolate: false },
   guarantees: { timeoutMs: 60_000, isolate: false },
   combinations: { timeoutMs: 120_000 },
+  outages: { timeoutMs: 300_000 },
   faults: { timeoutMs: 120_000, isolate: false },
   e2e: { timeoutMs: 300_000 },
 };
