@@ -5,9 +5,6 @@ import { beforeAll, describe, expect, test } from "vitest";
 import type { PathCalls } from "../../bench/calls/count-calls.ts";
 import type { BenchResults } from "../../bench/run.ts";
 import { bundleLimitsKb } from "../../scripts/bundles.ts";
-import { runsReleaseTests } from "../support/release-only.ts";
-
-const timedParts = runsReleaseTests ? ["cpu", "throughput"] : [];
 
 function bench(...args: string[]) {
   return promisify(execFile)(process.execPath, ["bench/bench.entry.ts", ...args]);
@@ -25,7 +22,7 @@ describe("npm run bench -- --json", () => {
       "--json",
       "--messages",
       "40",
-      ...["selectors", "names", "calls", "bundles", ...timedParts].flatMap((part) => [
+      ...["selectors", "names", "calls", "bundles", "cpu", "throughput"].flatMap((part) => [
         "--only",
         part,
       ]),
@@ -40,32 +37,30 @@ describe("npm run bench -- --json", () => {
       selectors: { what: expect.any(String), perSecond: figure },
       names: { what: expect.any(String), perSecond: figure },
       calls: { batch: 10, bodyBytes: figure, paths: expect.any(Array) },
-      ...(runsReleaseTests && {
-        cpu: ["ingress", "inbound"].flatMap((door) =>
-          [true, false].map((signatures) => ({ door, signatures, msPerThousand: figure })),
-        ),
-        throughput: [
-          "link, audited",
-          "link, enableAudit: false",
-          "bridge, ONCE_AND_ONLY_ONCE",
-          "bridge, DUPLICATES_OK",
-        ].map((named) => ({
-          ...{
-            way: named.split(", ")[0],
-            mode: named.split(", ")[1],
-            hops: figure,
-            messages: /audited|ONCE/.test(named) ? 10 : 40,
-            rounds: figure,
-          },
-          ...{
-            perSecond: figure,
-            bareLoopPerSecond: figure,
-            ratio: figure,
-            ratios: expect.any(Array),
-            cpuRatio: figure,
-          },
-        })),
-      }),
+      cpu: ["ingress", "inbound"].flatMap((door) =>
+        [true, false].map((signatures) => ({ door, signatures, msPerThousand: figure })),
+      ),
+      throughput: [
+        "link, audited",
+        "link, enableAudit: false",
+        "bridge, ONCE_AND_ONLY_ONCE",
+        "bridge, DUPLICATES_OK",
+      ].map((named) => ({
+        ...{
+          way: named.split(", ")[0],
+          mode: named.split(", ")[1],
+          hops: figure,
+          messages: /audited|ONCE/.test(named) ? 10 : 40,
+          rounds: figure,
+        },
+        ...{
+          perSecond: figure,
+          bareLoopPerSecond: figure,
+          ratio: figure,
+          ratios: expect.any(Array),
+          cpuRatio: figure,
+        },
+      })),
       bundles: Object.keys(bundleLimitsKb)
         .toSorted()
         .map((handler) => ({

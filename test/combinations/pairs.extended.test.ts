@@ -35,6 +35,8 @@ describe("refuses to deploy", () => {
 });
 
 describe("delivers each message once, and ends healthy", () => {
-  for (const combination of runsReleaseTests ? combinations : sample)
-    it(describeValues(combination), () => runPlan(planRun(combination, seed)));
+  for (const combination of combinations)
+    it.runIf(runsReleaseTests || sample.includes(combination))(describeValues(combination), () =>
+      runPlan(planRun(combination, seed)),
+    );
 });

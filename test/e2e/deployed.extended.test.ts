@@ -217,8 +217,9 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
     expect(await receiveFrom("eu", "archive.out", 1)).toEqual(["second"]);
   });
 
-  if (runsReleaseTests)
-    test("passes the same two-broker scenes as the local runtime", async () => {
+  test.runIf(runsReleaseTests)(
+    "passes the same two-broker scenes as the local runtime",
+    async () => {
       const destinations = scenes.flatMap(({ prefix }) => [`${prefix}.>`, `topic://${prefix}.>`]);
       const application = await actors.signInEverywhere(destinations);
       const ground = createDeployedContext(application, network, (at) =>
@@ -230,7 +231,8 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
       expect((await Promise.all(scenes.map(play))).flat()).toEqual([]);
       expect(scenes).toHaveLength(5);
       await ground.leave();
-    });
+    },
+  );
 
   test("copies the messages of an existing topic in us to a composite topic in eu", async () => {
     const { sns } = cloud.clientsFor(regions.us);
@@ -265,16 +267,19 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
     expect(listTexts(received).toSorted()).toEqual([...sent, "large"]);
   });
 
-  const scenarios = { ...applicationScenarios, ...(runsReleaseTests && operatorScenarios) };
+  const scenarios = { ...applicationScenarios, ...operatorScenarios };
   for (const [title, scenario] of Object.entries(scenarios))
-    test.concurrent(title, async (context) => {
-      const ownActors = new Actors(cloud);
-      await scenario(ownActors, context).finally(() => ownActors.close());
-    });
+    test
+      .runIf(runsReleaseTests || title in applicationScenarios)
+      .concurrent(title, async (context) => {
+        const ownActors = new Actors(cloud);
+        await scenario(ownActors, context).finally(() => ownActors.close());
+      });
 
-  if (runsReleaseTests)
-    test("runs a Lambda pipeline, and a job that schedules itself 24 times", (context) =>
-      checkLoopDetection(actors, context));
+  test.runIf(runsReleaseTests)(
+    "runs a Lambda pipeline, and a job that schedules itself 24 times",
+    (context) => checkLoopDetection(actors, context),
+  );
 
   test("denies what a role was not granted", async () => {
     const producer = await actors.connect("us", { send: ["orders.new"] });
@@ -339,8 +344,9 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
       .toBe("NotFound");
   });
 
-  if (runsReleaseTests)
-    test("redeploys under the same names, and leaves no resources when eu is destroyed first", async () => {
+  test.runIf(runsReleaseTests)(
+    "redeploys under the same names, and leaves no resources when eu is destroyed first",
+    async () => {
       assembly = await cloud.deploy(extended);
       await sendToUs("queue://invoices.paid", ["again"]);
       expect(await receiveFrom("eu", "invoices.paid", 1)).toEqual(["again"]);
@@ -350,14 +356,16 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
       await destroy("eu");
       await destroy("us");
       await expectNoResources();
-    });
+    },
+  );
 
   test("keeps the existing topic, without the broker's subscriptions", async () => {
     await expect.poll(listSalesSubscriptions, { timeout: timeoutMs, interval: 3_000 }).toEqual([]);
   });
 
-  if (runsReleaseTests)
-    test("rolls back a failed first deployment, and keeps a queue that is not its own", async () => {
+  test.runIf(runsReleaseTests)(
+    "rolls back a failed first deployment, and keeps a queue that is not its own",
+    async () => {
       const { queue } = getBrokerAddresses(aloneNetwork, getLocation("us"), sha256);
       await getSqs("us").send(new CreateQueueCommand({ QueueName: queue("taken") }));
       // The adoption fails after the stack has created its tables.
@@ -374,23 +382,23 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
       await expect
         .poll(listNames, { timeout: timeoutMs, interval: 3_000 })
         .toEqual([expect.stringContaining(queue("taken"))]);
-    });
+    },
+  );
 
-  if (runsReleaseTests)
-    test("reports the remaining messages through cdk destroy", async () => {
-      const alone = await cloud.deploy({
-        network: aloneNetwork,
-        brokers: { us: { region: regions.us, queues: ["kept"] } },
-      });
-      const kept = getBrokerAddresses(aloneNetwork, getLocation("us"), sha256);
-      await getSqs("us").send(
-        new SendMessageCommand({
-          QueueUrl: kept.queueUrl(kept.queue("kept")),
-          MessageBody: "still here",
-        }),
-      );
-      await expect(cloud.destroy(alone, `spanmq-${aloneNetwork}-us`)).rejects.toThrow(
-        /broker us still holds messages.*: spanmq-\w+alone-us-q-kept \(1\)\./,
-      );
+  test.runIf(runsReleaseTests)("reports the remaining messages through cdk destroy", async () => {
+    const alone = await cloud.deploy({
+      network: aloneNetwork,
+      brokers: { us: { region: regions.us, queues: ["kept"] } },
     });
+    const kept = getBrokerAddresses(aloneNetwork, getLocation("us"), sha256);
+    await getSqs("us").send(
+      new SendMessageCommand({
+        QueueUrl: kept.queueUrl(kept.queue("kept")),
+        MessageBody: "still here",
+      }),
+    );
+    await expect(cloud.destroy(alone, `spanmq-${aloneNetwork}-us`)).rejects.toThrow(
+      /broker us still holds messages.*: spanmq-\w+alone-us-q-kept \(1\)\./,
+    );
+  });
 });
