@@ -25,6 +25,18 @@ export const parts = [
 ] as const;
 export type Part = (typeof parts)[number];
 
+/** The parts whose limits apply to counts or to the model, and so hold on any machine. */
+const countedParts: readonly Part[] = [
+  "calls",
+  "cost",
+  "control",
+  "growth",
+  "linger",
+  "model",
+  "standby",
+  "bundles",
+];
+
 export interface Options {
   readonly messages: number;
   readonly only: readonly Part[];
@@ -33,7 +45,7 @@ export interface Options {
   readonly assert: boolean;
 }
 
-export const help = `npm run bench [-- --messages N] [--only PART]... [--json] [--assert]
+export const help = `npm run bench [-- --messages N] [--only PART]... [--counted] [--json] [--assert]
 
 Measures this checkout on this machine, on the embedded emulators: no AWS account, some minutes.
 
@@ -61,6 +73,7 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
 
   --messages N   messages of each measurement, a multiple of ${batch} [1000]
   --only PART    only this part; may be repeated
+  --counted      only the parts that are counted or modelled, not timed
   --json         one JSON document on stdout (npm run --silent leaves npm's own lines out)
   --assert       exit with code 1 if a figure misses its floor (use an idle machine)
   --help         this text`;
@@ -73,7 +86,8 @@ export class UsageError extends Error {
 export function readOptions(args: readonly string[]): Options | "help" {
   const {
     messages = "1000",
-    only = [...parts],
+    counted = false,
+    only = [...(counted ? countedParts : parts)],
     json = false,
     assert = false,
     help: asked = false,
@@ -102,6 +116,7 @@ function parseFlags(args: readonly string[]) {
       options: {
         messages: { type: "string" },
         only: { type: "string", multiple: true },
+        counted: { type: "boolean" },
         json: { type: "boolean" },
         assert: { type: "boolean" },
         help: { type: "boolean", short: "h" },

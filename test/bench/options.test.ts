@@ -16,6 +16,12 @@ test("--only can be repeated", () => {
   });
 });
 
+test("--counted leaves out the timed parts", () => {
+  expect(readOptions(["--counted"])).toMatchObject({
+    only: ["calls", "cost", "control", "growth", "linger", "model", "standby", "bundles"],
+  });
+});
+
 test("--help lists every part", () => {
   expect(readOptions(["--help"])).toBe("help");
   for (const part of parts) expect(help).toContain(`\n  ${part} `);
