@@ -283,7 +283,11 @@ describe.for(["classic", "artemis"] as const)("%s", (kind) => {
       await bridge.start();
     }
     await sendTexts("topic://mesh.a", ["m"]);
-    await eventually(() => bridges.map(({ counters }) => counters)).toMatchObject(
+    await eventually(() =>
+      bridges.every(({ counters }) => counters.messageCount + counters.echoCount > 0),
+    ).toBe(true);
+    await Promise.all(bridges.map((bridge) => bridge.stop()));
+    expect(bridges.map(({ counters }) => counters)).toMatchObject(
       [1, 1, 0, 0, 0, 0].map((messageCount) => ({ messageCount, echoCount: 1 - messageCount })),
     );
   });

@@ -9,6 +9,7 @@ import { deleteQueueAndFreeName } from "../support/delete-queue.ts";
 import { eventually } from "../support/eventually.ts";
 import { createSession, getRole } from "../support/iam/recorder.ts";
 import { operatorsRoleArn } from "../support/iam/roles.ts";
+import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -141,7 +142,8 @@ test("cycles of bridges and links deliver once, and a resend delivers again", as
   await us.publish("news", "first", { properties: inboxes[1][0]?.properties ?? {} });
   await eventually(() => readCounters("mirror")).toMatchObject({ messageCount: 2 });
   const news = ["first", "first", "second"];
-  await eventually(() => inboxes.map((inbox) => inbox.map(({ text }) => text).toSorted())).toEqual([
+  await waitForIdleNetwork(network, subscriberQueues);
+  expect(inboxes.map((inbox) => inbox.map(({ text }) => text).toSorted())).toEqual([
     news,
     news,
     ["round"],

@@ -7,6 +7,7 @@ import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import { type Connection, connect } from "../../client/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
+import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -115,10 +116,9 @@ test("sends directly to a client's queue, and through SNS once an external queue
     return readSubscribers();
   }).toMatchObject({ foreign: true });
   await publish("published");
-  await eventually(() => deliveries).toEqual([
-    "direct us topic://prices",
-    "published us topic://prices",
-  ]);
+  await eventually(() => deliveries.length).toBeGreaterThanOrEqual(2);
+  await waitForIdleNetwork(network, subscriberQueues);
+  expect(deliveries).toEqual(["direct us topic://prices", "published us topic://prices"]);
   await eventually(readAuditQueue).toEqual(["published"]);
   expect(publishes).toBe(1);
   expect(network.failures()).toEqual([]);

@@ -9,6 +9,7 @@ import { countQueueMessages } from "../../aws/sqs/depths.ts";
 import type { Connection } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
 import { eventually } from "../support/eventually.ts";
+import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 import { runsReleaseTests } from "../support/release-only.ts";
 
 const declared = {
@@ -16,7 +17,7 @@ const declared = {
   destinationPolicies: [{ destination: "queue://moved.fifo", replayWhenNoConsumers: true }],
   topics: ["prices.fifo"],
 };
-const { clients, connectTo } = useNetwork(
+const { clients, connectTo, running } = useNetwork(
   {
     network: "test",
     brokers: {
@@ -75,7 +76,9 @@ describe("FIFO destinations across a link", () => {
       const closed = owner.close();
       closing.resolve();
       await Promise.all([closed, send(sent.slice(10))]);
-      await eventually(() => handled).toEqual(sent);
+      await eventually(() => handled.length).toBeGreaterThanOrEqual(sent.length);
+      await waitForIdleNetwork(running(), /-q-owned/);
+      expect(handled).toEqual(sent);
       await eu.close();
     },
   );
@@ -110,7 +113,8 @@ describe("FIFO destinations across a link", () => {
       closing.resolve();
       await closed;
       await us.consume("moved.fifo", ({ text }) => handled.push(text));
-      await eventually(() => handled.length).toBe(sent.length);
+      await eventually(() => handled.length).toBeGreaterThanOrEqual(sent.length);
+      await waitForIdleNetwork(running(), /-q-moved/);
       expect(handled).toEqual(sent);
       await Promise.all([us.close(), eu.close()]);
     },
@@ -123,10 +127,9 @@ describe("FIFO destinations across a link", () => {
     await eu.subscribe("prices.fifo", ({ text }) => received.eu.push(text));
     await Promise.all([us.ready(), eu.ready()]);
     await sendAll(us.publish, "prices.fifo");
-    await eventually(() => [byGroup(received.us), byGroup(received.eu)]).toEqual([
-      inOrder,
-      inOrder,
-    ]);
+    await eventually(() => received.eu.length).toBeGreaterThanOrEqual(messages.length);
+    await waitForIdleNetwork(running(), subscriberQueues);
+    expect([byGroup(received.us), byGroup(received.eu)]).toEqual([inOrder, inOrder]);
     await Promise.all([us.close(), eu.close()]);
   });
 

@@ -12,6 +12,7 @@ import { connectAdmin } from "../../admin/index.ts";
 import { connect, type ReceivedMessage } from "../../client/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
+import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 import { runsReleaseTests } from "../support/release-only.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -228,7 +229,8 @@ describe("to a topic", () => {
     const { sqs } = network.clientsFor("us-east-1");
     const QueueUrl = queueUrl(physicalName("us", "q", "told.source"));
     const { MessageId } = await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: "news" }));
-    await eventually(() => [first.texts(), second.texts()]).toEqual([["news"], ["news"]]);
+    await waitForIdleNetwork(network, /-q-told-source$/, subscriberQueues);
+    expect([first.texts(), second.texts()]).toEqual([["news"], ["news"]]);
     expect(first.received[0]).toMatchObject({
       id: second.received[0]?.id,
       properties: { AMQ_BRIDGE_MSG_ID_LIST: MessageId, ACTIVEMQ_BRIDGE_MSG_ID_LIST: MessageId },
@@ -312,6 +314,7 @@ test("six bridges among three topics in two regions deliver once to each", async
   await network.clientsFor("us-east-1").sns.send(new PublishCommand({ TopicArn, Message: "m" }));
   const env = network.environmentFor("us-east-1");
   const admin = await connectAdmin({ network: "net", broker: "us", env });
+  await waitForIdleNetwork(network, /mesh/);
   for (const name of ["ab", "ac", "ba", "bc", "ca", "cb"]) {
     const bridge = await admin.getBridge(`mesh-${name}`);
     const messageCount = name.startsWith("a") ? 1 : 0;
@@ -358,14 +361,15 @@ test.runIf(runsReleaseTests)(
     await eventually(countUnfinished).toBe(0);
     const listExpected = (...texts: string[]) =>
       texts.flatMap((text) => ["eu", "hub", "us"].map((at) => `${text} at ${at}`));
-    await eventually(() => received.toSorted()).toEqual(listExpected("eu", "hub", "us"));
+    await waitForIdleNetwork(network, subscriberQueues);
+    expect(received.toSorted()).toEqual(listExpected("eu", "hub", "us"));
 
     // The bridges alone reach every topic from us.
     for (const { link } of (await admin.listLinks()).items) await admin.stopLink(link);
     await us.publish("topic://linked", "without links");
-    await eventually(() => received.toSorted()).toEqual(
-      listExpected("eu", "hub", "us", "without links"),
-    );
+    await eventually(() => received.length).toBeGreaterThanOrEqual(12);
+    await waitForIdleNetwork(network, subscriberQueues);
+    expect(received.toSorted()).toEqual(listExpected("eu", "hub", "us", "without links"));
     await Promise.all([us.close(), eu.close()]);
   },
 );

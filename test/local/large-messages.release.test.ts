@@ -5,6 +5,7 @@ import { createJmsBridge, spanMqSource, spanMqTarget } from "../../bridge/index.
 import { type Connection, connect, type SpanMqMessage } from "../../client/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
 import { eventually, longWait } from "../support/eventually.ts";
+import { waitForIdleNetwork } from "../support/idle-network.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", process.env.POWERTOOLS_LOG_LEVEL ?? "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -114,7 +115,8 @@ test.concurrent("delivers a repeated large message once", async () => {
   await vi.waitFor(() => expect(received).toEqual([digest(body)]), longWait);
   expect(await send()).toBe(id);
   await us.send("queue://once", "last");
-  await vi.waitFor(() => expect(received).toEqual([body, "last"].map(digest)), longWait);
+  await waitForIdleNetwork(network, /-q-once$/);
+  expect(received).toEqual([body, "last"].map(digest));
 });
 
 test.concurrent("answers a large request with a large reply", async () => {

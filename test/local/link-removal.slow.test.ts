@@ -10,6 +10,7 @@ import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { eventually } from "../support/eventually.ts";
+import { waitForIdleNetwork } from "../support/idle-network.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -122,6 +123,7 @@ test("adding and removing a link keeps a queue's URL and delivers each message o
   await removeLinkAt("eu");
   await sendDirect("local 3");
   await poll(3);
+  await waitForIdleNetwork(network, /-q-orders$/);
   await eu.close();
   expect([...polled, ...remoteBodies].toSorted()).toEqual(sent.toSorted());
 });

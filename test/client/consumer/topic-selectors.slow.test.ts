@@ -1,9 +1,12 @@
 import { describe, expect, test } from "vitest";
 import type { Connection, SubscribeOptions } from "../../../client/index.ts";
 import { eventually, longWait } from "../../support/eventually.ts";
+import { subscriberQueues, waitForIdleNetwork } from "../../support/idle-network.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
 
-const { connectTo } = useNetwork(twoRegions({ topics: [{ name: "ours", producers: "spanmq" }] }));
+const { connectTo, running } = useNetwork(
+  twoRegions({ topics: [{ name: "ours", producers: "spanmq" }] }),
+);
 
 /** Subscribes. `texts` returns the bodies received so far, sorted. */
 async function listen(connection: Connection, topic: string, options: SubscribeOptions) {
@@ -53,7 +56,8 @@ describe("local and remote subscribers receive the messages that match their sel
     ];
     await Promise.all([us.ready(), eu.ready()]);
     await publishAll(us, topic);
-    await eventually(() => listeners.map(({ texts }) => texts())).toEqual([got, got]);
+    await waitForIdleNetwork(running(), subscriberQueues);
+    expect(listeners.map(({ texts }) => texts())).toEqual([got, got]);
     expect(listeners.map(({ consumer }) => consumer.passedOver())).toEqual([0, 0]);
     await Promise.all([us.close(), eu.close()]);
   });

@@ -1,6 +1,6 @@
 import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
 import { Grant } from "aws-cdk-lib/aws-iam";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 import { dynamoStore, once, type ReceivedMessage } from "../../../client/index.ts";
 import { getOnceKey } from "../../../core/delivery/claim-keys.ts";
 import { auditActions } from "../../../infra/constructs/audit-table.ts";
@@ -70,4 +70,5 @@ test("a consumer with once handles new messages and expired claims, and skips du
     handled.map((text) => text.replace("free, again", "free")).toSorted(),
   ).toEqual(["dead, again", "free"]);
   await eventually(() => countJobs("eu")).toBe(0);
+  expect(handled).toHaveLength(2);
 });

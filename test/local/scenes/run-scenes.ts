@@ -1,7 +1,8 @@
 import { beforeAll, describe, test, vi } from "vitest";
 import { useNetwork } from "../../client/test-network.ts";
+import { waitForIdleNetwork } from "../../support/idle-network.ts";
 import { assignPrefixes, mergeSceneNetworks, type Scene } from "./scene.ts";
-import { createStage } from "./stage.ts";
+import { createStage, type Stage } from "./stage.ts";
 
 /**
  * Runs scenes concurrently on one network, because they spend most of their time waiting. Call it
@@ -26,9 +27,16 @@ export function runScenes(title: string, table: readonly Scene[]): void {
   beforeAll(() =>
     Promise.all(network.running().brokers.map(({ id }) => network.running().tickNow(id))),
   );
+  const stages: Stage[] = [];
   describe.concurrent(title, () => {
-    test.for(scenes)("$rule", async (scene, { expect }) =>
-      scene.play(createStage(sceneNetwork, scene, expect)),
-    );
+    test.for(scenes)("$rule", async (scene, { expect }) => {
+      const stage = createStage(sceneNetwork, scene, expect);
+      stages.push(stage);
+      await scene.play(stage);
+    });
+  });
+  test("no consumer has a duplicate once the network is idle", async ({ expect }) => {
+    await waitForIdleNetwork(network.running());
+    expect(stages.flatMap((stage) => stage.listRepeats())).toEqual([]);
   });
 }

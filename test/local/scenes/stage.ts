@@ -80,8 +80,19 @@ export function createStage(
     return producer;
   };
 
+  const deliveries: ReceivedMessage[][] = [];
+
   return {
     expect,
+    /** Lists each message that one consumer has received more than once. */
+    listRepeats: (): string[] =>
+      deliveries
+        .flatMap((received) => [
+          ...Map.groupBy(received, ({ id, destination }) => id + destination).values(),
+        ])
+        .flatMap(([, ...repeats]) =>
+          repeats.map(({ destination, text }) => `${destination} ${text}`),
+        ),
     /** Polls an assertion, slowly because many scenes run at once. */
     eventually: <T>(read: () => T) => expect.poll(read, { ...longWait, interval: 200 }),
     addPrefix,
@@ -93,6 +104,7 @@ export function createStage(
     ): Promise<Reader> => {
       const connection = await network.connectTo(broker, [], durable && `client-${prefix}`);
       const received: ReceivedMessage[] = [];
+      deliveries.push(received);
       const handler = (message: ReceivedMessage) => void received.push(message);
       if (isQueue(destination)) await connection.consume(addPrefix(destination), handler, options);
       else if (durable === undefined)
