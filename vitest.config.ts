@@ -11,16 +11,8 @@ interface Project {
   readonly maxConcurrency?: number;
 }
 
-/**
- * A file's suffix selects the command that runs it. An `extended` file is a slow file that
- * `test:release` runs again, with the tests that `runsReleaseTests` guards.
- */
-const filesByMode: Readonly<Record<string, { include?: string; exclude?: string }>> = {
-  fast: { exclude: "*.{slow,extended,release}" },
-  slow: { include: "*.{slow,extended}" },
-  release: { include: "*.{release,extended}" },
-  brokers: { exclude: "*.release" },
-};
+/** Every test in these folders runs whole networks or the compiler, and needs no suffix to say so. */
+const integrationFolders = ["core/network", "combinations", "compat", "guarantees", "outages"];
 
 /** One project per folder of `test/`. */
 const projects: Readonly<Record<string, Project>> = {
@@ -53,19 +45,23 @@ const projects: Readonly<Record<string, Project>> = {
 const projectsWithIamCheck = ["client", "gateway", "local", "cli", "console", "examples"];
 
 /** Many tests wait for timers and child processes, so two cores can serve more than two workers. */
-const workersByMode: Readonly<Record<string, number>> = { fast: 3, slow: 5 };
+const workersByMode: Readonly<Record<string, number>> = { fast: 3, integration: 3, slow: 5 };
 
-/** `--mode fast`, `slow` and `release` split `projects` between them. The default runs them all. */
+/** The modes `fast`, `integration`, `slow` and `release` split the files. The default runs all. */
 export default defineConfig(({ mode }) => ({
   test: {
     maxWorkers: workersByMode[mode] ?? 2,
     ...(["slow", "release"].includes(mode) && { sequence: { sequencer: LongestFirstSequencer } }),
     taskTitleValueFormatTruncate: 200,
     reporters: ["default", new ClosingLineReporter()],
+    coverage: {
+      include: ["{admin,aws,bridge,cli,client,core,functions,gateway,infra,local}/**/*.ts"],
+      reporter: ["text-summary", "html"],
+    },
     env: {
       AWS_EC2_METADATA_DISABLED: "true",
       CDK_DISABLE_CLI_TELEMETRY: "true",
-      SPANMQ_RELEASE_TESTS: String(mode !== "fast" && mode !== "slow"),
+      SPANMQ_RELEASE_TESTS: String(mode !== "slow"),
       // Workers and child processes reuse compiled modules, which halves their start-up time.
       NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/node"),
     },
@@ -104,12 +100,33 @@ function configure(name: string, project: Project, mode: string): TestProjectCon
   };
 }
 
-function selectFiles(name: string, mode: string): Record<"include" | "exclude", string[]> {
-  const { include = "*", exclude } = filesByMode[mode] ?? {};
-  return {
-    include: [`test/${name}/**/${include}.test.ts`],
-    exclude: exclude === undefined ? [] : [`**/${exclude}.test.ts`],
-  };
+/**
+ * A file's suffix selects the command that runs it. An `extended` file is a slow file that
+ * `test:release` runs again, with the tests that `runsReleaseTests` guards.
+ */
+function selectFiles(name: string, mode: string): { include: string[]; exclude?: string[] } {
+  const toGlob = (files: string, folder = name): string => `test/${folder}/**/${files}.test.ts`;
+  const longFiles = toGlob("*.{slow,extended,release}");
+  const folders = integrationFolders.filter((folder) => folder.split("/")[0] === name);
+  const integrationFiles = [
+    toGlob("*.integration"),
+    ...folders.map((folder) => toGlob("*", folder)),
+  ];
+  switch (mode) {
+    case "fast":
+      return { include: [toGlob("*")], exclude: [longFiles, ...integrationFiles] };
+    case "integration":
+      return { include: integrationFiles, exclude: [longFiles] };
+    case "coverage":
+    case "brokers":
+      return { include: [toGlob("*")], exclude: [longFiles] };
+    case "slow":
+      return { include: [toGlob("*.{slow,extended}")] };
+    case "release":
+      return { include: [toGlob("*.{release,extended}")] };
+    default:
+      return { include: [toGlob("*")] };
+  }
 }
 
 /** These tests need Java and Maven, so only `--mode brokers` and `--mode release` run them. */
