@@ -98,19 +98,30 @@ export function createMemoryTopics(
   const deduplicate = createDeduplicator(now);
 
   let retries: readonly { readonly at: number; readonly again: () => void }[] = [];
+  /** The deliveries that wait behind a retry, by subscription and FIFO group. */
+  const heldGroups = new Map<string, (() => void)[]>();
   const deliver = (
     topicArn: string,
     subscription: Subscription,
     wire: WireMessage,
     order: FifoOrdering | undefined,
   ): void => {
+    const group = `${subscription.arn} ${order?.group}`;
+    const repeat = () => deliver(topicArn, subscription, wire, order);
+    if (heldGroups.has(group)) {
+      heldGroups.get(group)?.push(repeat);
+      return;
+    }
     const outcome = delivery(topicArn, subscription.queueArn, wire.body);
     if (outcome === "arrives" || outcome === "loses-response") enqueue(subscription, wire, order);
-    if (outcome !== "arrives")
-      retries = [
-        ...retries,
-        { at: now() + retryDelayMs, again: () => deliver(topicArn, subscription, wire, order) },
-      ];
+    if (outcome === "arrives") return;
+    const waiting = [repeat];
+    if (order) heldGroups.set(group, waiting);
+    const again = (): void => {
+      heldGroups.delete(group);
+      for (const next of waiting) next();
+    };
+    retries = [...retries, { at: now() + retryDelayMs, again }];
   };
   const enqueue = (
     subscription: Subscription,
@@ -196,10 +207,12 @@ export function createMemoryTopics(
     subscriptions: (topicArn) => topics.get(topicArn) ?? [],
 
     retry: () => {
-      const due = retries.filter(({ at }) => at <= now());
+      const time = now();
+      const due = retries.filter(({ at }) => at <= time);
+      if (due.length === 0) return false;
       retries = retries.filter((retry) => !due.includes(retry));
       for (const { again } of due) again();
-      return due.length > 0;
+      return true;
     },
     nextRetryAt: () =>
       retries.length === 0 ? undefined : Math.min(...retries.map(({ at }) => at)),

@@ -4,14 +4,17 @@ import { accountId } from "../../../local/template/resource-type.ts";
 import type { MemoryCloud } from "../memory/cloud.ts";
 import type { Input } from "./tables.ts";
 
+const maxVisibilityMs = 12 * 3_600_000;
+
 export function createAwsError(name: string, message: string): Error {
   return Object.assign(new Error(message), { name, $fault: "client" });
 }
 
 /** The operations of SQS and SNS on the simulator's queues and topics. */
-export function createMessagingOperations({ queues, topics }: MemoryCloud) {
+export function createMessagingOperations({ queues, topics, now }: MemoryCloud) {
   const settings = new Map<string, { Attributes: Input; Tags: Input }>();
-
+  /** The receives of messages, by receipt handle. */
+  const receives = new Map<string, { readonly at: number; visibleAt: number }>();
   const topicArns = new Set<string>();
 
   function listSubscriptions(arns: readonly string[]) {
@@ -32,9 +35,24 @@ export function createMessagingOperations({ queues, topics }: MemoryCloud) {
 
   function forEachEntry(input: Input, region: string, apply: (arn: string, entry: Input) => Input) {
     const { arn } = findQueue(input, region);
-    return {
-      Successful: input.Entries.map((entry: Input) => ({ ...entry, ...apply(arn, entry) })),
-    };
+    const results: Input[] = input.Entries.map((entry: Input) => ({
+      ...entry,
+      ...apply(arn, entry),
+    }));
+    return Object.groupBy(results, ({ Code }) => (Code ? "Failed" : "Successful"));
+  }
+
+  /** SQS hides only a message that is still in flight, and for 12 hours from its receive. */
+  function changeVisibility(arn: string, { ReceiptHandle, VisibilityTimeout }: Input) {
+    const received = receives.get(ReceiptHandle);
+    const visibleAt = now() + 1_000 * VisibilityTimeout;
+    if (!received || received.visibleAt < now())
+      return { SenderFault: true, Code: "AWS.SimpleQueueService.MessageNotInflight" };
+    if (visibleAt > received.at + maxVisibilityMs)
+      return { SenderFault: true, Code: "InvalidParameterValue" };
+    received.visibleAt = visibleAt;
+    queues.changeVisibility(arn, ReceiptHandle, VisibilityTimeout);
+    return {};
   }
 
   function receive(
@@ -42,7 +60,10 @@ export function createMessagingOperations({ queues, topics }: MemoryCloud) {
     max: number,
     seconds = settings.get(arn)?.Attributes.VisibilityTimeout,
   ) {
-    const received = queues.receive(arn, max, 1_000 * (seconds ?? 30)) ?? [];
+    const visibilityMs = 1_000 * (seconds ?? 30);
+    const received = queues.receive(arn, max, visibilityMs) ?? [];
+    for (const { receipt } of received)
+      receives.set(receipt, { at: now(), visibleAt: now() + visibilityMs });
     const kept = received.filter((record) => !applyRedrivePolicy(arn, record));
     return kept.map(toSqsMessage);
   }
@@ -115,9 +136,7 @@ export function createMessagingOperations({ queues, topics }: MemoryCloud) {
     DeleteMessageBatch: (input: Input, region: string) =>
       forEachEntry(input, region, (arn, entry) => queues.remove(arn, entry.ReceiptHandle)),
     ChangeMessageVisibilityBatch: (input: Input, region: string) =>
-      forEachEntry(input, region, (arn, { ReceiptHandle, VisibilityTimeout }) =>
-        queues.changeVisibility(arn, ReceiptHandle, VisibilityTimeout),
-      ),
+      forEachEntry(input, region, changeVisibility),
   };
 
   const sns = {

@@ -1,14 +1,14 @@
 import { expect, onTestFinished, vi } from "vitest";
 import { clientsFor, environmentFor } from "../../../local/endpoints.ts";
 import type { Schedule } from "../../../local/lambda/schedule.ts";
-import { loadHandler } from "../../../local/load-handler.ts";
 import { createResources } from "../../../local/template/create-resources.ts";
 import type { HandlerModule } from "../../../local/template/resource-type.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { createMemoryCloud } from "../memory/cloud.ts";
 import type { DepthLag } from "../memory/depth-lag.ts";
+import { type FailingService, type OutageMode, Outages } from "./outages.ts";
 import { sleep, startRunningClock } from "./running-clock.ts";
-import { createRunningFunctions } from "./running-functions.ts";
+import { createRunningFunctions, loadEntry } from "./running-functions.ts";
 import {
   answerSdkCalls,
   type Call,
@@ -18,9 +18,6 @@ import {
 } from "./sdk.ts";
 import { createServices, type Mapping } from "./services.ts";
 import type { Input } from "./tables.ts";
-
-/** How a failed region answers: with HTTP 503, or not at all. */
-export type OutageMode = "error" | "hang";
 
 const latencyMs = 5;
 const invalidContents = { SenderFault: true, Code: "InvalidMessageContents" };
@@ -35,14 +32,14 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", process.env.POWERTOOLS_LOG_LEVEL ?? "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const outages = new Map<string, OutageMode>();
-  const isDown = (arn: string) => outages.has(arn.split(":")[3] ?? "");
+  const outages = new Outages();
   const cloud = createMemoryCloud(() => Date.now(), {
     ...depthLag,
-    delivery: (topicArn, queueArn) => ([topicArn, queueArn].some(isDown) ? "refuses" : "arrives"),
+    delivery: (topicArn, queueArn) =>
+      outages.isDown("sns", topicArn) || outages.isDown("sqs", queueArn) ? "refuses" : "arrives",
   });
   const { queues, topics } = cloud;
-  const functions = createRunningFunctions(queues);
+  const functions = createRunningFunctions(queues, outages);
   const sources: Mapping[] = [];
   const deployed = new Set<string>();
   /** Lambda does not poll for the functions with these ARNs, as if they had no concurrency. */
@@ -57,7 +54,7 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
   onTestFinished(() => expect([...services.missingOperations]).toEqual([]));
 
   function invokeLater(arn: string, event: unknown): void {
-    if (!isDown(arn)) functions.invoke(arn, event).catch(() => {});
+    functions.invoke(arn, event).catch(() => {});
   }
 
   function startDueWork(): number {
@@ -65,22 +62,23 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
     for (const check of longPolls) check();
     for (const source of sources) {
       const { enabled, queueArn, functionArn } = source;
-      if (enabled && !isDown(queueArn) && !throttledFunctions.has(functionArn))
+      if (enabled && queues.hasVisible(queueArn) && !throttledFunctions.has(functionArn))
         void functions.poll(source, receive);
     }
     return Math.min(queues.nextVisibleAt() ?? Infinity, topics.nextRetryAt() ?? Infinity);
   }
 
   async function answer(call: Call, limitMs: number, signal?: AbortSignal): Promise<unknown> {
+    if (functions.hasCallerTimedOut()) return new Promise(() => {});
     observe?.(call);
     await sleep(latencyMs, signal);
-    const outage = outages.get(call.region);
+    const outage = outages.checkCall(call);
     if (outage === "hang") {
       await sleep(limitMs || 60_000, signal);
       throw Object.assign(new Error("the request has timed out"), { name: "TimeoutError" });
     }
     if (outage === "error")
-      throw Object.assign(new Error(`${call.region} is down`), {
+      throw Object.assign(new Error(`${call.service} in ${call.region} is down`), {
         name: "ServiceUnavailable",
         $fault: "server",
         $metadata: { httpStatusCode: 503 },
@@ -100,7 +98,7 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
     function check(): void {
       try {
         signal?.throwIfAborted();
-        const output: Input = outages.has(call.region) ? {} : perform(call);
+        const output: Input = outages.checkCall(call) ? {} : perform(call);
         if (output.Messages?.length > 0) resolve(output);
       } catch (error) {
         reject(error);
@@ -130,7 +128,7 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
           functions.invoke(arn, { ...event, RequestType: isUpdate ? "Update" : "Create" }),
       } as never,
       async load(entry) {
-        const { create } = applications[entry] ?? (await loadHandler(entry));
+        const { create } = applications[entry] ?? (await loadEntry(entry));
         return { create: (env) => create(toFunctionEnvironment(env)) };
       },
       providers: new Map(),
@@ -151,12 +149,15 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
     deploy,
     throttledFunctions,
     rejectingQueues,
+    restartFunctions: functions.restart,
     environmentFor: (region: string) => ({
       ...environmentFor(endpoints, region),
       AWS_ENDPOINT_URL_S3: unusedEndpoint,
     }),
-    hasOutage: () => outages.size > 0,
-    fail: (region: string, mode: OutageMode) => void outages.set(region, mode),
-    restore: (region: string) => void outages.delete(region),
+    hasOutage: () => outages.count > 0,
+    fail: (region: string, mode: OutageMode) => outages.start(region, mode),
+    failService: (region: string, service: FailingService, mode: OutageMode = "error") =>
+      outages.start(region, mode, service),
+    restore: (region: string) => outages.end(region),
   };
 }

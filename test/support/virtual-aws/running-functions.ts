@@ -1,15 +1,24 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createSqsClients } from "../../../aws/shared/clients.ts";
+import { createRedeliveryScheduler } from "../../../aws/sqs/visibility.ts";
+import { readEnvironment } from "../../../functions/environment/broker.ts";
+import { createOnFirstUse } from "../../../functions/shared/start-up.ts";
 import { getFailedMessageIds } from "../../../local/lambda/batch-response.ts";
 import type { FunctionDefinition, Handler } from "../../../local/lambda/functions.ts";
 import { toSqsEvent } from "../../../local/lambda/sqs-event.ts";
+import { loadHandler } from "../../../local/load-handler.ts";
+import type { HandlerModule } from "../../../local/template/resource-type.ts";
 import type { MemoryQueues } from "../memory/queues.ts";
+import type { Outages } from "./outages.ts";
 import type { Mapping } from "./services.ts";
 import type { Input } from "./tables.ts";
 
 /** Lambda on the running clock. As on AWS, an instance runs one invocation at a time. */
-export function createRunningFunctions(queues: MemoryQueues) {
+export function createRunningFunctions(queues: MemoryQueues, outages: Outages) {
   const definitions = new Map<string, FunctionDefinition>();
   const idleInstances = new Map<string, Handler[]>();
   const batchCounts = new Map<Mapping, number>();
+  const invocations = new AsyncLocalStorage<{ hasTimedOut: boolean }>();
 
   /** Replaces a function of the same name. Its next invocation starts cold. */
   function add(definition: FunctionDefinition): void {
@@ -17,18 +26,26 @@ export function createRunningFunctions(queues: MemoryQueues) {
     idleInstances.set(definition.arn, []);
   }
 
+  /** A timeout ends the instance. */
   async function invoke(arn: string, event: unknown): Promise<unknown> {
     const { name, create, timeoutSeconds } = definitions.get(arn) as FunctionDefinition;
+    if (outages.isDown("lambda-invocations", arn)) throw new Error(`${name} did not run`);
     const idle = idleInstances.get(arn) ?? [];
     const handler = idle.pop() ?? (await create());
     const deadline = Date.now() + 1_000 * timeoutSeconds;
     const context = { getRemainingTimeInMillis: () => deadline - Date.now() };
+    const invocation = { hasTimedOut: false };
+    const timeout = Promise.withResolvers<never>();
+    const timer = setTimeout(() => {
+      invocation.hasTimedOut = true;
+      timeout.reject(new Error(`${name} has timed out`));
+    }, 1_000 * timeoutSeconds);
     try {
-      const result = await handler(event, context as never);
-      if (Date.now() > deadline) throw new Error(`${name} has timed out`);
-      return result;
+      const running = invocations.run(invocation, () => handler(event, context as never));
+      return await Promise.race([running, timeout.promise]);
     } finally {
-      idle.push(handler);
+      clearTimeout(timer);
+      if (!invocation.hasTimedOut) idle.push(handler);
     }
   }
 
@@ -38,6 +55,7 @@ export function createRunningFunctions(queues: MemoryQueues) {
     const addToCount = (change: number) =>
       batchCounts.set(source, (batchCounts.get(source) ?? 0) + change);
     if (batchCounts.get(source) === concurrency) return;
+    if (outages.isDown("sqs", queueArn) || outages.isDown("lambda-polling", queueArn)) return;
     const messages = receive(queueArn, batchSize);
     if (messages.length === 0) return;
     const ids = messages.map(({ MessageId }) => MessageId);
@@ -47,9 +65,35 @@ export function createRunningFunctions(queues: MemoryQueues) {
       () => new Set(ids),
     );
     addToCount(-1);
+    if (outages.isDown("sqs", queueArn)) return;
     for (const { MessageId, ReceiptHandle } of messages)
       if (!failed.has(MessageId)) queues.remove(queueArn, ReceiptHandle);
   }
 
-  return { definitions, add, invoke, poll };
+  return {
+    definitions,
+    add,
+    invoke,
+    poll,
+    /** Makes the next invocation of every function start cold. */
+    restart(): void {
+      for (const definition of definitions.values()) add(definition);
+    },
+    /** True in code that Lambda would have stopped. Its calls must have no effect. */
+    hasCallerTimedOut: () => invocations.getStore()?.hasTimedOut === true,
+  };
+}
+
+/** Loads one of SpanMQ's handlers, and starts it as its entry file does with `process.env`. */
+export async function loadEntry(entry: string): Promise<HandlerModule> {
+  const module = await loadHandler(entry);
+  if (!/^functions\/(dispatch|control|standby)/.test(entry)) return module;
+  return {
+    create(env) {
+      const { setup, own } = readEnvironment(env);
+      return createOnFirstUse((async () => module.create(env)) as never, () =>
+        createRedeliveryScheduler(createSqsClients(setup)(own.location.region)),
+      ) as Handler;
+    },
+  };
 }
