@@ -1,4 +1,5 @@
 import { openWithPools, poolsOption } from "../aws/shared/pool-group.ts";
+import { maxClientNameLength } from "../core/presence/presence.ts";
 import type { SpanMqConnection } from "./api.ts";
 import { createConnection } from "./connection.ts";
 import type { FailoverOptions, SpanMqFailoverConnection } from "./failover/api.ts";
@@ -6,7 +7,12 @@ import { connectWithFailover } from "./failover/connect.ts";
 import { openContext } from "./open-context.ts";
 import { createConnectionId } from "./shared/context.ts";
 import { withDefaultBroker } from "./shared/default-broker.ts";
-import { guardProblemListener, printProblem, requireOptions } from "./shared/errors.ts";
+import {
+  guardProblemListener,
+  invalidArgument,
+  printProblem,
+  requireOptions,
+} from "./shared/errors.ts";
 import { maxLingerMs } from "./shared/linger.ts";
 import type { ConnectOptions } from "./shared/options.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
@@ -47,6 +53,7 @@ export async function connect(
   requireOptions("connect", given);
   const { lingerMs } = given;
   checkInteger("lingerMs", lingerMs, 0, maxLingerMs);
+  checkClientName(given.clientName);
   if (isFailover(given)) return connectWithFailover(given, openContext);
   const options = withDefaultBroker(given);
   const onProblem = guardProblemListener(options.onProblem ?? printProblem);
@@ -56,6 +63,13 @@ export async function connect(
     const context = await openContext(pooled, createConnectionId(), onProblem);
     return createConnection({ ...context, awsOptions: options, lingerMs, pools }, options.signal);
   });
+}
+
+function checkClientName(name: unknown = ""): void {
+  if (typeof name !== "string" || name.length > maxClientNameLength)
+    throw invalidArgument(
+      `clientName must be a string of at most ${maxClientNameLength} characters`,
+    );
 }
 
 /** `broker` takes precedence. `brokers` is then reported as an unknown option. */

@@ -38,7 +38,7 @@ export async function openContext(
   id: ConnectionId,
   onProblem: (problem: Error) => void,
 ): Promise<ConnectionContext> {
-  const { clientID, signal } = options;
+  const { clientID, clientName, signal } = options;
   signal?.throwIfAborted();
   const broker = await findBroker(options, { runCall: runUntraced });
   const { setup, stateStore, config, keys, peerKeys } = broker;
@@ -54,6 +54,7 @@ export async function openContext(
   const context: ConnectionContext = {
     id,
     clientID,
+    clientName,
     config,
     addresses,
     stateStore,

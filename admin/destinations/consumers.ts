@@ -226,7 +226,7 @@ function describeClient(
       count: 1,
     }),
     connection,
-    ...client,
+    ...(client && { name: client.host, ...client }),
     ...(spec.exclusive && { exclusive: true }),
     ...(spec.shared && spec.durable && { shared: formatSubscriptionName(spec.durable) }),
     ...(rejection && { rejected: rejection.why }),

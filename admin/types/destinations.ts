@@ -84,6 +84,8 @@ export interface ConsumerInfo {
   readonly clientID?: string;
   /** The name of the client's machine. Absent for version 0.2 or earlier. */
   readonly host?: string;
+  /** The connection's `clientName`, or else its host. A broker before 0.5 knows only the host. */
+  readonly name?: string;
   readonly count: number;
   readonly priority: number;
   readonly selector?: string;

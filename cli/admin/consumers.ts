@@ -55,6 +55,7 @@ async function runConsumers(
       KIND: ({ kind }) => kind,
       COUNT: ({ count }) => count,
       PRIORITY: ({ priority }) => priority,
+      CLIENT: ({ name }) => name,
       NOTES: formatNotes,
     });
   } finally {

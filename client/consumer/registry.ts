@@ -314,7 +314,7 @@ export class ConsumerRegistry {
 
   /** Sends the full list of consumers and returns the announcement's sequence number. */
   async #announce(): Promise<number> {
-    const { id, clientID, config, events } = this.#context;
+    const { id, clientID, clientName: name, config, events } = this.#context;
     this.#announcementCount += 1;
     const consumers = [...this.#registrations.values()]
       .filter(({ isPending }) => !isPending)
@@ -332,7 +332,7 @@ export class ConsumerRegistry {
       ...(this.#context.standby && !this.#hasExternal && { sendsReceipts: true }),
       ...(this.#context.restriction?.isOn && { approvalToken: this.#approvalToken }),
       ...(failures.length > 0 && { failures }),
-      client: { host: hostname(), ...(clientID && { clientID }) },
+      client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },
     } as const;
     try {
       await this.#announcements.run(() =>

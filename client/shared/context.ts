@@ -26,6 +26,7 @@ export interface ConnectionContext extends MarkerPorts {
   /** The gateway user that owns the connection's durable and shared subscriptions. */
   readonly user?: string | undefined;
   readonly clientID?: string | undefined;
+  readonly clientName?: string | undefined;
   /**
    * How the application reaches this broker. A `dynamoStore` in a handler defaults to the same.
    * Absent with failover, where all brokers must share one store.

@@ -23,6 +23,12 @@ export interface ConnectOptions extends BrokerOptions {
   /** Owns durable and shared subscriptions. Use the same value each time, at most 100 characters. */
   readonly clientID?: string;
   /**
+   * Identifies this process in `spanmq consumers` and the console, in at most 255 characters. It
+   * need not be unique, and does not affect routing.
+   * @default the host name
+   */
+  readonly clientName?: string | undefined;
+  /**
    * How long a message may wait for others to share its SQS or SNS call, from 0 to 10000. A full
    * batch leaves at once, and `close()` sends the rest. Leave it at 0 if you await each send before
    * the next, because every send would wait this long.

@@ -7,7 +7,7 @@ import { promotionSchema } from "../link/promotion.ts";
 import type { Hello } from "../message/hello.ts";
 import { helloSchema } from "../message/probe.ts";
 import { idSchema } from "../message/wire/schema.ts";
-import type { ConnectionState } from "../presence/presence.ts";
+import { type ConnectionState, maxClientNameLength } from "../presence/presence.ts";
 import type { FifoRoute } from "../routing/handover.ts";
 import type { DrainableQueue, LocalTarget } from "../routing/plan.ts";
 import { definitionSchema } from "../standby/subscriptions.ts";
@@ -132,7 +132,11 @@ const connectionState: z.ZodType<ConnectionState> = z.object({
   // A malformed report must not cost the connection its lease.
   failures: z.array(handlerFailure).optional().catch(undefined),
   client: z
-    .object({ host: z.string(), clientID: z.string().exactOptional() })
+    .object({
+      host: z.string(),
+      clientID: z.string().exactOptional(),
+      name: z.string().max(maxClientNameLength).exactOptional(),
+    })
     .optional()
     .catch(undefined),
 });

@@ -5,6 +5,8 @@ import type { ConnectionId } from "../ids.ts";
 /** ActiveMQ's default prefetch size for a queue consumer. */
 export const defaultPrefetchSize = 1_000;
 
+export const maxClientNameLength = 255;
+
 /** One consumer as its connection announces it. */
 export interface ConsumerSpec {
   /** Unique in its connection. */
@@ -60,7 +62,9 @@ export interface ConnectionState {
   /** For operators only. Routing ignores it. */
   readonly failures?: readonly HandlerFailure[] | undefined;
   /** For operators only. Older clients do not send it, and older brokers do not store it. */
-  readonly client?: { readonly host: string; readonly clientID?: string } | undefined;
+  readonly client?:
+    | { readonly host: string; readonly clientID?: string; readonly name?: string }
+    | undefined;
 }
 
 /** The latest failure of a consumer's handler on a redelivered message. */

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import {
   CreateQueueCommand,
@@ -135,7 +136,9 @@ describe.concurrent("an operator", () => {
     const readProblems = async () =>
       (await admin.status({ broker: "eu" })).problems.filter(({ kind }) => kind === "handler");
     await expect.poll(readProblems, longWait).toMatchObject([{ severity: "error" }]);
-    expect((await run("consumers endless")).stdout).toMatch(/no stock.*"redeliveryPolicy"/s);
+    const consumers = (await run("consumers endless")).stdout;
+    expect(consumers).toContain(` ${hostname()} `);
+    expect(consumers).toMatch(/no stock.*"redeliveryPolicy"/s);
     await admin.purge({ broker: "eu", destination: "endless" });
     await expect.poll(readProblems, longWait).toEqual([]);
   });

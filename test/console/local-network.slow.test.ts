@@ -110,7 +110,7 @@ test("shows the errors of failing handlers, and redrives after the fix", async (
   expect(await page.locator(".details").first().textContent()).toMatch(
     /no such order.*redeliveryPolicy/,
   );
-  expect(await getCard(page, "Consumers").textContent()).toContain(`on ${hostname()}`);
+  expect(await getCard(page, "Consumers").textContent()).toContain(`${markup}on ${hostname()}`);
   await saveScreenshot(page, "consumers");
 });
 
@@ -135,6 +135,7 @@ async function open(broker: string, region: string): Promise<Connection> {
     broker,
     region,
     env: local.environment,
+    clientName: markup,
     onProblem: () => {},
   });
   connections.push(connection);

@@ -8,8 +8,8 @@ import { Table } from "../shared/table.tsx";
 
 export function ConsumersPage(): VNode {
   const [search, setSearch] = useState("");
-  function matches({ destination, broker, id, clientID, host }: ConsumerInfo): boolean {
-    return [destination, broker, id, clientID, host]
+  function matches({ destination, broker, id, name, clientID, host }: ConsumerInfo): boolean {
+    return [destination, broker, id, name, clientID, host]
       .join(" ")
       .toLowerCase()
       .includes(search.trim().toLowerCase());
@@ -43,7 +43,7 @@ export function ConsumerTable({ consumers }: { consumers: readonly ConsumerInfo[
       sortKeys={{
         Destination: ({ destination }) => destination,
         Broker: ({ broker }) => broker,
-        Client: ({ clientID, host, connection }) => clientID ?? host ?? connection,
+        Client: ({ name, connection }) => name ?? connection,
       }}
       columns={{
         Destination: (consumer) => <DestinationLink {...consumer} />,
@@ -65,12 +65,13 @@ export function ConsumerTable({ consumers }: { consumers: readonly ConsumerInfo[
   );
 }
 
-/** A client without a `clientID` is named by its connection. An older one reports no host. */
-function Client({ id, connection = id, clientID, host }: ConsumerInfo): VNode {
+/** An older client reports no name or host, so its connection stands in. */
+function Client({ id, connection = id, name, clientID, host }: ConsumerInfo): VNode {
   return (
     <span class="wrap" title={`Connection ${connection}`}>
-      {clientID ? <strong>{revealControls(clientID)}</strong> : <code>{connection}</code>}
-      <small class="line">{host ? `on ${revealControls(host)}` : "host not reported"}</small>
+      {name ? <strong>{revealControls(name)}</strong> : <code>{connection}</code>}
+      {host && host !== name && <small class="line">on {revealControls(host)}</small>}
+      {clientID && <small class="line">clientID {revealControls(clientID)}</small>}
     </span>
   );
 }
