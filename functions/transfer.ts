@@ -2,9 +2,10 @@ import middy from "@middy/core";
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from "aws-lambda";
 import * as z from "zod";
 import { fromLambdaRecord } from "../aws/lambda/event-records.ts";
+import { getBackOffSeconds } from "../core/delivery/back-off.ts";
 import { bufferMessageCounts } from "../core/jms-bridge/batch/count-buffer.ts";
 import type { BridgePorts } from "../core/jms-bridge/batch/ports.ts";
-import { retryTarget } from "../core/jms-bridge/batch/retry.ts";
+import { getSecondsUntilAllVisible, retryTarget } from "../core/jms-bridge/batch/retry.ts";
 import { hasAmpleReceives, transferBatch } from "../core/jms-bridge/batch/transfer.ts";
 import {
   type BridgeStatus,
@@ -55,7 +56,7 @@ export function createTransferHandler(
     async (event, context: Context) => {
       if ("Records" in event)
         return handleBatch(ports, observer, clock, event, context).catch(async (error: unknown) => {
-          await backOffSourceBatch(ports, event);
+          await backOffFailedBatch(ports, event);
           throw error;
         });
       return handleCommand(ports, observer, clock, event);
@@ -103,11 +104,14 @@ async function handleBatch(
   return buildBatchResponse(ports.redelivery, event, retries);
 }
 
-/** A retry request keeps its timeout, because parked messages must reappear before it does. */
-async function backOffSourceBatch(ports: TransferPorts, event: SQSEvent): Promise<void> {
-  if (event.Records[0]?.eventSourceARN === ports.retryQueueArn) return;
-  if (await hasAmpleReceives(ports, event.Records.map(fromLambdaRecord)))
-    await backOffBatch(ports.redelivery, event);
+async function backOffFailedBatch(ports: TransferPorts, event: SQSEvent): Promise<void> {
+  const { redelivery, retryQueueArn, queueInfo } = ports;
+  // Parked messages must reappear before a retry request does.
+  if (event.Records[0]?.eventSourceARN === retryQueueArn)
+    return backOffBatch(redelivery, event, () => getSecondsUntilAllVisible(ports));
+  if (!(await hasAmpleReceives(ports, event.Records.map(fromLambdaRecord)))) return;
+  const receiveLimit = await queueInfo.readMaxReceiveCount();
+  await backOffBatch(redelivery, event, (count) => getBackOffSeconds(count, receiveLimit));
 }
 
 /** Wraps the store, to report the update with which the bridge enters the `failed` state. */

@@ -1,30 +1,30 @@
-import type { DeliverySendResult } from "./progress.ts";
-
 /** The largest `DelaySeconds` that SQS accepts. */
 export const maxSqsDelaySeconds = 900;
 
-const maxBackOffSeconds = 1_800;
-
-/** Returns the redelivery delay: 2 seconds, doubling with each receive, up to 30 minutes. */
-export function getBackOffSeconds(receiveCount: number): number {
-  return Math.min(maxBackOffSeconds, 2 ** Math.max(receiveCount, 1));
-}
+/** The `maxReceiveCount` of the queues that a broker's functions read. SQS allows no more. */
+const brokerReceiveLimit = 1_000;
+/** Two retries fit into two minutes. A message needs both if its destination is yet to be created. */
+const quickBackOffSeconds = 55;
+const slowBackOffSeconds = 1_800;
+/** The last receives before a queue's limit. They keep a message for over three days. */
+const slowReceives = 180;
 
 /**
- * Returns the delay before dispatch tries a message again. In two cases, it is at most a minute for
- * the first 100 receives, and then grows by a minute each time. The message may have used up its
- * receives for another reason, such as a home move.
- * - A long delay would block a FIFO message's whole group.
- * - A missing target rarely needs an operator. Control creates it, or the message is rerouted.
+ * Returns the delay before a failed message is received again. It doubles from 2 seconds, and stays
+ * below a minute for 12 hours, so that messages move soon after a repair. It then doubles up to 30
+ * minutes. SQS dead-letters the message after four days, well before retention would delete it.
+ *
+ * @param receiveLimit The queue's `maxReceiveCount`, or 0 if it is unknown. A lower limit leaves
+ * fewer quick retries, or none.
  */
-export function getDispatchBackOffSeconds(
-  receiveCount: number,
-  isFifo: boolean,
-  sendResult?: DeliverySendResult<unknown>,
-): number {
-  const seconds = getBackOffSeconds(receiveCount);
-  const isMissing = sendResult?.status === "rejected" && sendResult.cause === "missing";
-  if (!isFifo && !isMissing) return seconds;
-  const slowRetries = Math.max(0, receiveCount - 100);
-  return Math.min(seconds, 60 + 60 * slowRetries);
+export function getBackOffSeconds(receiveCount: number, receiveLimit = brokerReceiveLimit): number {
+  const quickReceives = Math.min(receiveLimit, brokerReceiveLimit) - slowReceives;
+  const capSeconds = quickBackOffSeconds * 2 ** Math.max(0, receiveCount - quickReceives);
+  return Math.min(2 ** Math.max(receiveCount, 1), capSeconds, slowBackOffSeconds);
+}
+
+/** Returns the longest that a broker's back-off hides a message after an outage of this length. */
+export function getMaxBackOffMs(outageMs: number): number {
+  const isQuick = outageMs <= 12 * 3_600_000;
+  return 1_000 * (isQuick ? quickBackOffSeconds : slowBackOffSeconds);
 }

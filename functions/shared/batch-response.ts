@@ -1,6 +1,5 @@
 import type { SQSBatchResponse, SQSEvent } from "aws-lambda";
-import { getBackOffSeconds, getDispatchBackOffSeconds } from "../../core/delivery/back-off.ts";
-import { isFifoName } from "../../core/destination/fifo.ts";
+import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
 import type { RedeliveryScheduler } from "../../core/ports/queues.ts";
 
 /** A record that SQS should redeliver after `seconds`. `ref` is its SQS message id. */
@@ -41,8 +40,7 @@ export async function backOffOnError<T>(
   try {
     return await work;
   } catch (error) {
-    const isFifo = isFifoName(event.Records[0]?.eventSourceARN ?? "");
-    await backOffBatch(redelivery, event, (count) => getDispatchBackOffSeconds(count, isFifo));
+    await backOffBatch(redelivery, event);
     throw error;
   }
 }

@@ -5,7 +5,7 @@ import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { BrokerFunction } from "../constructs/function.ts";
 import {
   createBrokerQueue,
-  createDispatchRedrivePolicy,
+  createCrashRedrivePolicy,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
 import { getTopicSources } from "../iam/existing.ts";
@@ -38,7 +38,7 @@ export class Feed extends Construct {
     this.queue = createBrokerQueue(this, "Queue", {
       queueName,
       visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
-      deadLetterQueue: createDispatchRedrivePolicy(deadLetters),
+      deadLetterQueue: createCrashRedrivePolicy(deadLetters),
     });
     restrictFeedAccess(local, queueName, this.queue, operatorsRoleArn);
     allowFailedDeliveries(local, local.deadLettersQueue, deadLetters);

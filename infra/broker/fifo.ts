@@ -5,7 +5,7 @@ import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { BrokerFunction } from "../constructs/function.ts";
 import {
   createBrokerQueue,
-  createDispatchRedrivePolicy,
+  createCrashRedrivePolicy,
   getFifoVisibilitySeconds,
   maxIngressBytes,
 } from "../constructs/queue.ts";
@@ -79,7 +79,7 @@ export class FifoResources extends Construct {
     const queue = createBrokerQueue(this, id, {
       queueName,
       visibilitySeconds: getFifoVisibilitySeconds(timeoutSeconds),
-      deadLetterQueue: createDispatchRedrivePolicy(this.deadLetters),
+      deadLetterQueue: createCrashRedrivePolicy(this.deadLetters),
       ...(maxMessageSizeBytes !== undefined && { maxMessageSizeBytes }),
     });
     addQueueEventSource(this, `${id}Batches`, {

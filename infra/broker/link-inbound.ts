@@ -9,7 +9,7 @@ import type { Topology } from "../config/topology.ts";
 import { addQueueEventSource } from "../constructs/event-source.ts";
 import {
   createBrokerQueue,
-  createDispatchRedrivePolicy,
+  createCrashRedrivePolicy,
   getFifoVisibilitySeconds,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
@@ -79,7 +79,7 @@ export class LinkInbound extends Construct {
     const queue = createBrokerQueue(this, `${idPrefix}Queue`, {
       queueName,
       visibilitySeconds,
-      deadLetterQueue: createDispatchRedrivePolicy(deadLetters),
+      deadLetterQueue: createCrashRedrivePolicy(deadLetters),
     });
     const peer = getAddresses(connector.from);
     const peerRoles = [peer.roleArn(peer.dispatchRole), peer.roleArn(peer.controlRole)];

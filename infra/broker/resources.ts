@@ -11,7 +11,6 @@ import { AuditTable } from "../constructs/audit-table.ts";
 import {
   createBrokerQueue,
   createCrashRedrivePolicy,
-  createDispatchRedrivePolicy,
   getVisibilitySeconds,
   maxIngressBytes,
 } from "../constructs/queue.ts";
@@ -87,7 +86,7 @@ export class BrokerResources extends Construct {
       queueName: local.ingressQueue,
       maxMessageSizeBytes: maxIngressBytes,
       visibilitySeconds: getVisibilitySeconds(timeoutSeconds, batchWindowSeconds),
-      deadLetterQueue: createDispatchRedrivePolicy(this.deadLetters),
+      deadLetterQueue: createCrashRedrivePolicy(this.deadLetters),
     });
     this.advisories = new Topic(this, "Advisories", {
       topicName: local.advisoryTopic,

@@ -83,18 +83,11 @@ const maxFifoVisibilitySeconds = 240;
 
 /**
  * Returns a redrive policy for messages that keep crashing their handler. The count is high because
- * handlers dead-letter bad messages themselves, and other messages must outlast outages.
+ * handlers dead-letter bad messages themselves, and other messages must outlast outages. The
+ * back-off in `core/delivery/back-off.ts` relies on this count.
  */
 export function createCrashRedrivePolicy(queue: Queue): DeadLetterQueue {
   return { queue, maxReceiveCount: 1000 };
-}
-
-/**
- * Returns the redrive policy of a queue that dispatch reads. Its back-off uses up 300 receives in
- * six days, so SQS dead-letters a message that cannot be routed before retention deletes it.
- */
-export function createDispatchRedrivePolicy(queue: Queue): DeadLetterQueue {
-  return { queue, maxReceiveCount: 300 };
 }
 
 /** Tells cdk-nag why a queue has no dead-letter queue. */

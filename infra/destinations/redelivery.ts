@@ -8,7 +8,7 @@ import { addQueueEventSource } from "../constructs/event-source.ts";
 import type { BrokerFunction } from "../constructs/function.ts";
 import {
   createBrokerQueue,
-  createDispatchRedrivePolicy,
+  createCrashRedrivePolicy,
   getVisibilitySeconds,
 } from "../constructs/queue.ts";
 import { receiveActions } from "../iam/roles.ts";
@@ -45,7 +45,7 @@ export function addSqsRedrive(
   const { queueArn } = createBrokerQueue(source, "Exhausted", {
     queueName,
     visibilitySeconds: getVisibilitySeconds(timeoutSeconds),
-    deadLetterQueue: createDispatchRedrivePolicy(deadLetters),
+    deadLetterQueue: createCrashRedrivePolicy(deadLetters),
   });
   (source.node.defaultChild as CfnQueue).redrivePolicy = {
     deadLetterTargetArn: queueArn,

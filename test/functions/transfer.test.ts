@@ -54,17 +54,19 @@ describe("transfer handler", () => {
   });
 
   test.each([
-    ["a source without a redrive policy", Number.POSITIVE_INFINITY, undefined, 1],
-    ["a source that would soon dead-letter it", 5, undefined, 0],
-    ["the retry queue", Number.POSITIVE_INFINITY, retryQueueArn, 0],
+    ["a source without a redrive policy", Number.POSITIVE_INFINITY, undefined, [55]],
+    ["a source with too few receives for quick retries", 100, undefined, [1_024]],
+    ["a source that would soon dead-letter it", 15, undefined, []],
+    ["the retry queue, once parked messages are visible", Infinity, retryQueueArn, [125]],
   ])("after an error, hastens a batch only if that is safe: %s", async (_, limit, arn, delays) => {
     const { handler, ports, redelivery } = setUpHandler();
     const denied = () => Promise.reject(new Error("denied"));
     Object.assign(ports.store, { read: denied, readRecent: denied });
     ports.queueInfo.readMaxReceiveCount = async () => limit;
-    const delay = vi.spyOn(redelivery, "delay");
-    await expect(handler(anEvent(['{"attempt":"a"}'], arn), aContext())).rejects.toThrow("denied");
-    expect(delay).toHaveBeenCalledTimes(delays);
+    const record = aRecord({ body: '{"attempt":"a"}' });
+    const event = { Records: [aSqsRecord({ ...record, receiveCount: 10 }, arn)] };
+    await expect(handler(event, aContext())).rejects.toThrow("denied");
+    expect(redelivery.delayed.map(({ seconds }) => seconds)).toEqual(delays);
   });
 
   test("returns no failures when the target is unavailable", async () => {

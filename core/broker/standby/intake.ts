@@ -1,4 +1,4 @@
-import { getDispatchBackOffSeconds } from "../../delivery/back-off.ts";
+import { getBackOffSeconds } from "../../delivery/back-off.ts";
 import { decodeConsumed } from "../../message/decode/decode.ts";
 import type { TransportRecord } from "../../message/message.ts";
 import type { BrokerRecord } from "../../model/records.ts";
@@ -98,10 +98,8 @@ export async function finishCopies(
   if (why === undefined) return outcomes;
   return outcomes.map((outcome) => {
     if (outcome.action === "retry" || !copies.refs.has(outcome.ref)) return outcome;
-    const { receiveCount, group } = records.find(
-      ({ ref }) => ref === outcome.ref,
-    ) as TransportRecord;
-    const delaySeconds = getDispatchBackOffSeconds(receiveCount, group !== undefined);
+    const { receiveCount } = records.find(({ ref }) => ref === outcome.ref) as TransportRecord;
+    const delaySeconds = getBackOffSeconds(receiveCount);
     const steps = [...outcome.steps, toRetryStep("copy-failed", { why })];
     return { ...outcome, action: "retry", delaySeconds, steps };
   });

@@ -62,7 +62,11 @@ const verdictByPlan = {
   unmatched: "diverted",
 } as const;
 
-export function toTransferOutcome(result: QosResult<BridgePlan, BridgeDelivery>): TransferOutcome {
+/** @param receiveLimit The `maxReceiveCount` of the record's queue, or 0 if it is unknown. */
+export function toTransferOutcome(
+  result: QosResult<BridgePlan, BridgeDelivery>,
+  receiveLimit: number,
+): TransferOutcome {
   const { record, messageId, plan, deadLetterReason, attributeOverflow = 0 } = result.delivery;
   const ids = { ref: record.ref, messageId };
   switch (result.outcome) {
@@ -87,7 +91,7 @@ export function toTransferOutcome(result: QosResult<BridgePlan, BridgeDelivery>)
         ...ids,
         verdict: "retry",
         ...describeFailure(result),
-        delaySeconds: getBackOffSeconds(record.receiveCount),
+        delaySeconds: getBackOffSeconds(record.receiveCount, receiveLimit),
       };
     default:
       return result satisfies never;
@@ -104,7 +108,7 @@ export function toDropped({ record, messageId }: Subject, reason: Reason): Trans
 export function toRetry(
   { record, messageId }: Subject,
   reason: Reason,
-  delaySeconds = getBackOffSeconds(record.receiveCount),
+  delaySeconds: number,
 ): TransferOutcome {
   return { ref: record.ref, messageId, verdict: "retry", reason, delaySeconds };
 }

@@ -64,7 +64,7 @@ export async function drainParked(
     if (records.length === 0)
       return { found: outcomes.length === 0 ? "empty" : "emptied", outcomes };
     const { results, targetResults } = await resendParked(ports, records, clock());
-    outcomes.push(...results.map(toTransferOutcome));
+    outcomes.push(...results.map((result) => toTransferOutcome(result, Number.POSITIVE_INFINITY)));
     const remaining = results.filter((result) => !isComplete(result));
     if (remaining.length > 0) {
       await ports.parked.makeVisible(remaining.map(({ delivery }) => delivery.record));

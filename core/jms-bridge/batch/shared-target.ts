@@ -1,3 +1,4 @@
+import { getBackOffSeconds } from "../../delivery/back-off.ts";
 import { mapSelected } from "../../delivery/map-selected.ts";
 import { describeFailure } from "../../error-text.ts";
 import { RouteClaims, type RouteVerdict } from "../route-claims.ts";
@@ -26,9 +27,16 @@ export async function deliverToSharedTarget(
     );
   } catch (error) {
     const why = describeFailure(error);
-    return deliveries.map((delivery) => ({ ...toRetry(delivery, "target-silent"), why }));
+    const receiveLimit = await ports.queueInfo.readMaxReceiveCount();
+    return deliveries.map((delivery) => {
+      const delaySeconds = getBackOffSeconds(delivery.record.receiveCount, receiveLimit);
+      return { ...toRetry(delivery, "target-silent", delaySeconds), why };
+    });
   }
-  const skipped = deliveries.map((delivery, index) => toSkipped(delivery, verdicts[index]));
+  const receiveLimit = verdicts.includes("wait") ? await ports.queueInfo.readMaxReceiveCount() : 0;
+  const skipped = deliveries.map((delivery, index) =>
+    toSkipped(delivery, verdicts[index], receiveLimit),
+  );
   const toSend = deliveries.filter((_, index) => skipped[index] === undefined);
   const outcomes = toSend.length > 0 ? await deliver(toSend) : [];
   const stored = toSend.filter((_, index) => isStored(outcomes[index] as TransferOutcome));
@@ -60,8 +68,10 @@ function createRouteClaims(ports: BridgePorts): RouteClaims | undefined {
 function toSkipped(
   delivery: BridgeDelivery,
   verdict: RouteVerdict | undefined,
+  receiveLimit: number,
 ): TransferOutcome | undefined {
-  if (verdict === "wait") return toRetry(delivery, "in-progress");
+  const delaySeconds = getBackOffSeconds(delivery.record.receiveCount, receiveLimit);
+  if (verdict === "wait") return toRetry(delivery, "in-progress", delaySeconds);
   return verdict === "drop" ? toDropped(delivery, "echo") : undefined;
 }
 

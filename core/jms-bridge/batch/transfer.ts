@@ -191,7 +191,9 @@ async function deliverAll(
   };
   const { results, targetResults } = await deliverToTarget(ports, options, deliveries, now);
   batch.targetResults.push(...targetResults);
-  return results.map(toTransferOutcome);
+  const hasRetry = results.some(({ outcome }) => outcome === "retry");
+  const receiveLimit = hasRetry ? await ports.queueInfo.readMaxReceiveCount() : 0;
+  return results.map((result) => toTransferOutcome(result, receiveLimit));
 }
 
 const parkingOptions: Pick<BridgeDeliveryOptions, "withPlan" | "chooseFallback" | "park"> = {

@@ -58,8 +58,8 @@ describe("buildBatchResponse", () => {
 });
 
 test.for([
-  { queue: "q", seconds: 1_800 },
-  { queue: "q.fifo", seconds: 60 },
+  { queue: "q", seconds: 55 },
+  { queue: "q.fifo", seconds: 55 },
 ])("a batch from $queue that throws is retried after $seconds s", async ({ queue, seconds }) => {
   const redelivery = createRecordingScheduler();
   const record = aSqsRecord({ ...aRecord(), ref: "a", receiveCount: 20 });

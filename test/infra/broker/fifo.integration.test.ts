@@ -205,10 +205,10 @@ describe("a FIFO queue", () => {
     },
   );
 
-  test("redrives to a FIFO queue after 300 receives only if dispatch consumes it", () => {
+  test("redrives to a FIFO queue after 1,000 receives only if dispatch consumes it", () => {
     for (const { QueueName, RedrivePolicy } of fifo) {
       const isEventSource = /-(sys-ingress|sys-feed.*|in-.+)\.fifo$/.test(QueueName);
-      expect(RedrivePolicy?.maxReceiveCount, QueueName).toBe(isEventSource ? 300 : undefined);
+      expect(RedrivePolicy?.maxReceiveCount, QueueName).toBe(isEventSource ? 1000 : undefined);
       if (isEventSource)
         expect(RedrivePolicy.deadLetterTargetArn).toMatch(/-sys-dead-letters\.fifo$/);
     }

@@ -53,9 +53,8 @@ describe("every broker's template", () => {
       properties.EventSourceArn.split(":").at(-1),
     );
     for (const { properties } of ofType("AWS::SQS::Queue")) {
-      const limit = properties.QueueName.endsWith("-sys-control") ? 1000 : 300;
       expect(properties.RedrivePolicy?.maxReceiveCount, properties.QueueName).toBe(
-        fed.includes(properties.QueueName) ? limit : undefined,
+        fed.includes(properties.QueueName) ? 1000 : undefined,
       );
       if (properties.RedrivePolicy)
         expect(properties.RedrivePolicy.deadLetterTargetArn).toMatch(/-sys-dead-letters$/);
@@ -71,6 +70,7 @@ describe("every broker's template", () => {
     let seconds = 0;
     for (let count = 1; count <= RedrivePolicy.maxReceiveCount; count += 1)
       seconds += getBackOffSeconds(count);
+    expect(seconds).toBeGreaterThan(4 * 86_400);
     expect(seconds).toBeLessThan(MessageRetentionPeriod / 2);
   });
 
@@ -95,7 +95,7 @@ describe("every broker's template", () => {
       left -= handled.length;
       now += handled.length > 0 ? 1_000 : 1_000 * VisibilityTimeout;
     }
-    expect(most).toBeLessThan(RedrivePolicy.maxReceiveCount / 5);
+    expect(most).toBeLessThan(RedrivePolicy.maxReceiveCount * 0.06);
   });
 
   test("every queue holds its messages for 14 days", () => {

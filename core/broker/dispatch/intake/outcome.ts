@@ -1,6 +1,5 @@
-import { getBackOffSeconds, getDispatchBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getBackOffSeconds } from "../../../delivery/back-off.ts";
 import { isComplete } from "../../../delivery/deliver.ts";
-import { isFifo } from "../../../destination/fifo.ts";
 import type { LinkId } from "../../../ids.ts";
 import { invariant } from "../../../invariant.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
@@ -27,12 +26,7 @@ export type RecordOutcome = Disposition & {
 
 /** Waiting for earlier messages is no failure, so a message should move soon after it ends. */
 const maxWaitRetrySeconds = 10;
-/**
- * A promotion's recovery has no time limit, and SQS dead-letters a record after 300 receives. After
- * this many, each retry takes a second longer, so that the rest last for eight hours.
- */
-const quickRecoveryRetries = 60;
-/** These retries outlast a home move. The usual back-off then keeps a record for four days. */
+/** These retries outlast a home move. The usual back-off then keeps a record for days. */
 const quickWaitRetries = 80;
 
 /**
@@ -129,20 +123,14 @@ function getRetryDelaySeconds(
   if ("outcome" in result) {
     if (isComplete(result)) return undefined;
     if (result.outcome === "in-progress") return Math.ceil(result.retryAfterMs / 1_000);
-    const { destination } = result.delivery.message;
-    const sendResult = result.outcome === "retry" ? result.sendResult : undefined;
-    return getDispatchBackOffSeconds(receiveCount, isFifo(destination), sendResult);
+    return getBackOffSeconds(receiveCount);
   }
-  const { plan, message } = result;
+  const { plan } = result;
   if (plan.action !== "retry") return undefined;
-  const seconds = getDispatchBackOffSeconds(receiveCount, isFifo(message.destination));
-  if (plan.reason === "handover") return Math.min(seconds, maxWaitRetrySeconds);
-  const isShortWait = plan.reason === "home-moving" || plan.reason === "behind-parked";
-  if (isShortWait && receiveCount <= quickWaitRetries)
-    return Math.min(seconds, maxWaitRetrySeconds);
-  if (plan.reason !== "behind-replay") return seconds;
-  const extraSeconds = Math.max(0, receiveCount - quickRecoveryRetries);
-  return Math.min(seconds, maxWaitRetrySeconds + extraSeconds);
+  const seconds = getBackOffSeconds(receiveCount);
+  const isWait = ["home-moving", "behind-parked", "behind-replay"].includes(plan.reason);
+  const isQuick = plan.reason === "handover" || (isWait && receiveCount <= quickWaitRetries);
+  return isQuick ? Math.min(seconds, maxWaitRetrySeconds) : seconds;
 }
 
 function toDisposition(outcome: RecordOutcome | undefined): Disposition {

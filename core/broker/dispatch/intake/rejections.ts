@@ -1,4 +1,4 @@
-import { getDispatchBackOffSeconds } from "../../../delivery/back-off.ts";
+import { getBackOffSeconds } from "../../../delivery/back-off.ts";
 import type { DeliverySendResult } from "../../../delivery/progress.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
 import type { TransportRecord } from "../../../message/message.ts";
@@ -63,7 +63,7 @@ export async function reportFailingTargets(
       resource: key,
       error: why,
       ...(!isFifo && { since: now - lastingMs }),
-      retryInMs: getDispatchBackOffSeconds(receiveCount, isFifo, sendResult) * 1_000,
+      retryInMs: getBackOffSeconds(receiveCount) * 1_000,
     };
     await reportFault(stateStore, fault, now);
     if (hasLasted && isWorthSettingAside(target, sendResult))

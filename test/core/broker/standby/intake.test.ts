@@ -5,8 +5,8 @@ import { aRecord } from "../../../support/a-message.ts";
 
 // A record can collect receives while it waits for a promotion.
 test.for([
-  { kind: "standard", fields: {}, delaySeconds: 1_800 },
-  { kind: "FIFO", fields: { group: "g" }, delaySeconds: 60 },
+  { kind: "standard", fields: {}, delaySeconds: 55 },
+  { kind: "FIFO", fields: { group: "g" }, delaySeconds: 55 },
 ])("a $kind record whose copy fails is retried after $delaySeconds s", async (row) => {
   const record = { ...aRecord(), ref: "a", receiveCount: 20, ...row.fields };
   const copies = { refs: new Set(["a"]), flush: async () => "denied" } as CopyCollector;

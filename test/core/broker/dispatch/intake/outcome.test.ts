@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { toRecordOutcome } from "../../../../../core/broker/dispatch/intake/outcome.ts";
 import type { MessageDeliveryResult } from "../../../../../core/broker/dispatch/shared/types.ts";
-import { getBackOffSeconds } from "../../../../../core/delivery/back-off.ts";
 import type { Arrival } from "../../../../../core/message/decode/arrival.ts";
 import type { SendResult } from "../../../../../core/ports/send.ts";
 import type { Plan } from "../../../../../core/routing/plan.ts";
@@ -193,21 +192,9 @@ describe("toRecordOutcome", () => {
 });
 
 test.for([
-  { receives: 0, seconds: 2 },
-  { receives: 1, seconds: 2 },
-  { receives: 2, seconds: 4 },
-  { receives: 10, seconds: 1_024 },
-  { receives: 11, seconds: 1_800 },
-  { receives: 1_000, seconds: 1_800 },
-])("the retry delay after $receives receives is $seconds s", ({ receives, seconds }) => {
-  expect(getBackOffSeconds(receives)).toBe(seconds);
-});
-
-test.for([
-  { cause: "missing", receives: 11, seconds: 60 },
-  { cause: "missing", receives: 101, seconds: 120 },
-  { cause: "missing", receives: 129, seconds: 1_800 },
-  { cause: "denied", receives: 11, seconds: 1_800 },
+  { cause: "missing", receives: 11, seconds: 55 },
+  { cause: "denied", receives: 800, seconds: 55 },
+  { cause: "denied", receives: 900, seconds: 1_800 },
 ] as const)(
   "a send that is rejected as $cause on receive $receives is retried after $seconds s",
   ({ cause, receives, seconds }) => {
@@ -218,12 +205,12 @@ test.for([
   },
 );
 
-test("a message that waits for a promotion's replay has enough receives for eight hours", () => {
+test("a message that waits for a promotion's replay has enough receives for four days", () => {
   const results = [planned({ action: "retry", reason: "behind-replay", destination })];
-  const delays = Array.from({ length: 299 }, (_, index) => {
+  const delays = Array.from({ length: 999 }, (_, index) => {
     const outcome = toRecordOutcome(arrival, results, undefined, index + 1);
     return outcome.action === "retry" ? outcome.delaySeconds : 0;
   });
   expect(Math.max(...delays.slice(0, 60))).toBe(10);
-  expect(delays.reduce((sum, seconds) => sum + seconds)).toBeGreaterThan(8 * 3_600);
+  expect(delays.reduce((sum, seconds) => sum + seconds)).toBeGreaterThan(4 * 86_400);
 });
