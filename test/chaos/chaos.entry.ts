@@ -1,11 +1,10 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
-import { findExceededCeilings } from "../support/histories/order-counts.ts";
+import { summariseOrder } from "../support/histories/order-gate.ts";
 import { parseWholeNumber } from "../support/histories/whole-number.ts";
 import { expectedFifoRows, expectedRows, fifoCoverageRuns, fullCoverageRuns } from "./coverage.ts";
 import { traceMessage } from "./network/trace.ts";
 import { runOrderCommand } from "./order/command.ts";
-import { orderCeilings } from "./order-ceilings.ts";
 import { runInParallel } from "./parallel.ts";
 
 const help = `npm run --silent chaos -- [--runs N] [--seed S] [--workers W]
@@ -20,10 +19,9 @@ Prints a JSON report. Exits with code 1 if an invariant is violated. With at lea
 runs, also exits with code 1 if an expected combination of fault,
 port and path never occurred. FIFO packs and handovers must occur within ${fifoCoverageRuns} runs.
 
-A handover scenario moves the groups of a FIFO queue between consumers. If a broker reports that
-it cannot keep the order, only the messages that are then under way may be overtaken. The report's
-"order" counts risks and actual reorderings by cause, including the causes that no broker reports.
-Exits with code 1 if a count is above its ceiling in test/chaos/order-ceilings.ts.
+A handover scenario moves the groups of a FIFO queue between consumers. Where order is promised,
+any reordering violates an invariant. The report's "order" counts the other runs that reordered.
+Exits with code 1 if they exceed the ceiling in test/support/histories/order-gate.ts.
 
   --runs N      number of runs, each with a network, handover, bridge and mesh scenario
                 (default: 300)
@@ -76,8 +74,9 @@ try {
       ...(runs >= fullCoverageRuns ? expectedRows : []),
     ];
     const neverFired = expected.filter((row) => !report.faultCounts[row]);
-    const aboveCeiling = findExceededCeilings(report.order, runs, orderCeilings);
-    const output = { seed, ...report, neverFired, aboveCeiling };
+    const order = summariseOrder(report.order);
+    const aboveCeiling = order.filter(({ isAboveCeiling }) => isAboveCeiling);
+    const output = { seed, ...report, order, neverFired };
     process.stdout.write(`${JSON.stringify(output, null, 2)}\n`);
     process.exitCode = report.broken.length + neverFired.length + aboveCeiling.length > 0 ? 1 : 0;
   }

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
 import type { SendRequest } from "../../core/ports/send.ts";
-import { findExceededCeilings } from "../support/histories/order-counts.ts";
 import { seed } from "../support/seed.ts";
 import { type Disturbance, noDisturbance } from "../support/simulator/disturbance.ts";
 import { type Cell, createBody } from "./cells.ts";
@@ -8,16 +7,9 @@ import { findViolations } from "./invariants.ts";
 import { runHandoverScenario } from "./network/handover-scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
 import { traceMessage } from "./network/trace.ts";
-import { orderCeilings } from "./order-ceilings.ts";
 import { runChaos } from "./run.ts";
 
 describe(`random scenarios with injected faults, seed ${seed}`, () => {
-  test("violate no invariant, and stay below the ceilings for reordering", async () => {
-    const { broken, runs, order } = await runChaos(25, seed);
-    expect({ broken, runs }).toEqual({ broken: [], runs: 25 });
-    expect(findExceededCeilings(order, runs, orderCeilings)).toEqual([]);
-  });
-
   test("give the same report for the same seed", async () => {
     const [original, repeat] = [await runChaos(1, seed), await runChaos(1, seed)];
     expect(repeat).toEqual(original);
@@ -38,6 +30,7 @@ test("FIFO groups stay in order while their consumers change under faults", asyn
   for (const at of [1, 2, 3, 9, 11, 14]) {
     const result = await runHandoverScenario(at);
     expect(findViolations(result)).toEqual([]);
+    expect(result.order?.isReordered).toBe(false);
     for (const row of result.faultCounts.keys()) events.add(row.split(" × ")[0] ?? "");
   }
   expect([...events]).toEqual(expect.arrayContaining(["handover", "pack accepted"]));

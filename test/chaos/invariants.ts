@@ -1,4 +1,4 @@
-import type { OrderCounts } from "../support/histories/order-counts.ts";
+import type { OrderResult } from "../support/histories/order-gate.ts";
 import { type Cell, isFifo, usesOnce } from "./cells.ts";
 import type { FaultCounts } from "./fault-injector.ts";
 import type { Tally } from "./ledger.ts";
@@ -13,8 +13,8 @@ export interface ScenarioResult {
   readonly exhausted: readonly string[];
   /** The reasons why a deployment that removes drained resources was rejected. */
   readonly refused?: readonly string[];
-  /** The permitted reorderings, by cause. */
-  readonly order?: OrderCounts;
+  /** Without this, any reordering is a violation. */
+  readonly order?: OrderResult;
 }
 
 export type ScenarioKind = "network" | "handover" | "bridge" | "mesh";
@@ -30,7 +30,7 @@ function isAtMostOnce(cell: Cell): boolean {
 
 interface Invariant {
   readonly invariant: string;
-  readonly broken: (cell: Cell, tally: Tally) => readonly string[];
+  readonly broken: (cell: Cell, tally: Tally, order?: OrderResult) => readonly string[];
 }
 
 const invariants: readonly Invariant[] = [
@@ -55,7 +55,10 @@ const invariants: readonly Invariant[] = [
     invariant: "AT_MOST_ONCE delivers no duplicate",
     broken: (cell, { duplicated }) => (isAtMostOnce(cell) ? duplicated : []),
   },
-  { invariant: "messages of a group stay in order", broken: (_cell, { outOfOrder }) => outOfOrder },
+  {
+    invariant: "messages of a group stay in order",
+    broken: (_cell, { outOfOrder }, order) => (order?.isPromised === false ? [] : outOfOrder),
+  },
   {
     invariant: "no message stays queued while a connected consumer could receive it",
     broken: (_cell, { stuck }) => stuck,
@@ -66,10 +69,11 @@ export function findViolations({
   tallies,
   exhausted,
   refused = [],
+  order,
 }: ScenarioResult): readonly Violation[] {
   return [
     ...invariants.flatMap(({ invariant, broken }) => {
-      const bodies = [...tallies].flatMap(([cell, tally]) => broken(cell, tally));
+      const bodies = [...tallies].flatMap(([cell, tally]) => broken(cell, tally, order));
       return bodies.length > 0 ? [{ invariant, bodies }] : [];
     }),
     ...(refused.length > 0

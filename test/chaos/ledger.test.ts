@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type Cell, createBody, findCells } from "./cells.ts";
 import { findViolations } from "./invariants.ts";
-import { createLedger } from "./ledger.ts";
+import { createLedger, hasReordering } from "./ledger.ts";
 import { trackRecipients } from "./recipients.ts";
 import type { Window } from "./windows.ts";
 
@@ -221,55 +221,34 @@ describe("the order check for a FIFO group", () => {
     },
     { rule: "ignores the order between groups", arrivals: ["3", "0", "1", "2"], violations: [] },
     {
-      rule: "counts the overtaking of a message that may be late",
+      rule: "leaves a best-effort reordering to the ceiling",
       arrivals: ["0", "2", "1"],
-      late: ["1"],
-      violations: [],
-      counted: 1,
-    },
-    {
-      rule: "does not count a message that may be late and arrives in order",
-      arrivals: ["0", "1", "2"],
-      late: ["1"],
+      isPromised: false,
       violations: [],
     },
     {
-      rule: "does not let a message that may be late overtake another",
-      arrivals: ["0", "2", "1"],
-      late: ["2"],
-      violations: [inOrder],
+      rule: "reports a loss and a duplicate where order is best effort",
+      arrivals: ["2", "0", "0"],
+      isPromised: false,
+      violations: [lost, "a FIFO target gets no duplicate within five minutes"],
     },
-    {
-      rule: "counts each message that is overtaken by one that may be early",
-      arrivals: ["2", "0", "1"],
-      early: ["2"],
-      violations: [],
-      counted: 2,
-    },
-    {
-      rule: "reports a message if only one of its overtakers may be early",
-      arrivals: ["1", "2", "0"],
-      early: ["2"],
-      violations: [inOrder],
-    },
-  ])("$rule", ({ arrivals, opened = [], late = [], early = [], violations, counted = 0 }) => {
+  ])("$rule", ({ arrivals, opened = [], isPromised = true, violations }) => {
     const ledger = createLedger();
     const body = (n: string) => createBody("fifo-queue.audited", Number(n));
     for (const n of ["0", "1", "2"]) ledger.sent(body(n), ["somebody"], "g");
     if (arrivals.includes("3")) ledger.sent(body("3"), ["somebody"], "h");
     ledger.opened("accepted-unsettled", opened.map(body));
-    ledger.mayBeOvertaken("restored table", late.map(body));
-    ledger.mayOvertake("restored table", early.map(body));
     for (const n of arrivals) ledger.received("somebody", body(n));
+    const tallies = ledger.check([]);
     const result = {
       kind: "network",
       seed: 1,
-      tallies: ledger.check([]),
+      tallies,
+      order: { scenario: "network", isPromised, isReordered: hasReordering(tallies) },
       faultCounts: new Map(),
       exhausted: [],
     } as const;
     expect(findViolations(result).map(({ invariant }) => invariant)).toEqual(violations);
-    expect(ledger.countOrder()["restored table"]?.messagesOvertaken ?? 0).toBe(counted);
   });
 });
 

@@ -1,5 +1,3 @@
-import { chooseCause, countOrder, type OrderCounts } from "../support/histories/order-counts.ts";
-import type { OrderCause } from "../support/histories/order-risks.ts";
 import { type Cell, getCell, getMode, usesOnce } from "./cells.ts";
 import type { Window } from "./windows.ts";
 
@@ -10,7 +8,7 @@ export interface Tally {
   readonly lost: readonly string[];
   /** Messages delivered more often than sent, with no window to explain it. */
   readonly duplicated: readonly string[];
-  /** Messages first delivered after a later message of the same group, with no known cause. */
+  /** Messages first delivered after a later message of the same group. */
   readonly outOfOrder: readonly string[];
   /** Messages still in a queue after recovery. */
   readonly stuck: readonly string[];
@@ -21,12 +19,6 @@ export interface Tally {
 interface ExpectedDelivery {
   readonly body: string;
   readonly reader: string;
-}
-
-interface Overtake {
-  /** The message that arrived after a later one. */
-  readonly body: string;
-  readonly cause: OrderCause | undefined;
 }
 
 /**
@@ -41,14 +33,6 @@ export interface Ledger {
   setBroker(reader: string, place: string): void;
   /** Records that the reader has its own audit, which drops repeated ids in every mode. */
   audits(reader: string): void;
-  /** Lists the messages that have been sent, and that some reader has not received yet. */
-  listUnderWay(): readonly string[];
-  /** Permits later messages of their groups to arrive before these. */
-  mayBeOvertaken(cause: OrderCause, bodies: readonly string[]): void;
-  /** Permits these messages to arrive before earlier ones of their groups. */
-  mayOvertake(cause: OrderCause, bodies: readonly string[]): void;
-  /** Counts the permitted reorderings, by cause. */
-  countOrder(): OrderCounts;
   /**
    * Permits one more delivery of each message to `reader`, which names a reader or a broker. The
    * default is all readers of the message.
@@ -87,6 +71,10 @@ function hasNoBound(cell: Cell): boolean {
 
 const newIdWindows: readonly Window[] = ["producer-sent-again", "manual-redrive"];
 
+export function hasReordering(tallies: ReadonlyMap<Cell, Tally>): boolean {
+  return [...tallies.values()].some(({ outOfOrder }) => outOfOrder.length > 0);
+}
+
 export function createLedger(): Ledger {
   const readersOf = new Map<string, readonly string[]>();
   const times = new Map<string, number>();
@@ -95,8 +83,6 @@ export function createLedger(): Ledger {
   const places = new Map<string, string>();
   const audited = new Set<string>();
   const groups = new Map<string, string>();
-  const lateCauses = new Map<string, readonly OrderCause[]>();
-  const earlyCauses = new Map<string, readonly OrderCause[]>();
   const opened = new Map<
     string,
     { readonly window: Window; readonly reader: string | undefined }[]
@@ -124,20 +110,7 @@ export function createLedger(): Ledger {
   const isMissing = ({ body, reader }: ExpectedDelivery): boolean =>
     !arrivals.has(`${reader} ${body}`);
 
-  const addRisk = (causes: typeof lateCauses, cause: OrderCause, bodies: readonly string[]) => {
-    for (const body of bodies.filter((each) => groups.has(each)))
-      causes.set(body, [...(causes.get(body) ?? []), cause]);
-  };
-
-  /** Either the message has a cause for being late, or each overtaker has one for being early. */
-  const explainOvertake = (body: string, overtakers: readonly string[]): OrderCause | undefined => {
-    const early = overtakers.every((each) => earlyCauses.has(each))
-      ? overtakers.flatMap((each) => earlyCauses.get(each) ?? [])
-      : [];
-    return chooseCause([...early, ...(lateCauses.get(body) ?? [])]);
-  };
-
-  const findOvertakes = (due: readonly ExpectedDelivery[]): readonly Overtake[] => {
+  const findOvertaken = (due: readonly ExpectedDelivery[]): readonly string[] => {
     const turns = new Map([...arrivals.keys()].map((key, turn) => [key, turn]));
     const arrived = due.filter(
       ({ body, reader }) => groups.has(body) && arrivals.has(`${reader} ${body}`),
@@ -145,13 +118,11 @@ export function createLedger(): Ledger {
     const sequences = Map.groupBy(arrived, ({ body, reader }) => `${reader} ${groups.get(body)}`);
     const getTurn = ({ body, reader }: ExpectedDelivery) => turns.get(`${reader} ${body}`) ?? 0;
     return [...sequences.values()].flatMap((sequence) =>
-      sequence.flatMap((earlier, index) => {
-        const { body } = earlier;
-        const overtakers = sequence
-          .slice(index + 1)
-          .flatMap((later) => (getTurn(later) < getTurn(earlier) ? [later.body] : []));
-        return overtakers.length > 0 ? [{ body, cause: explainOvertake(body, overtakers) }] : [];
-      }),
+      sequence.flatMap((earlier, index) =>
+        sequence.slice(index + 1).some((later) => getTurn(later) < getTurn(earlier))
+          ? [earlier.body]
+          : [],
+      ),
     );
   };
 
@@ -167,7 +138,7 @@ export function createLedger(): Ledger {
       delivered: due.length - missing.length,
       lost: missing.map(({ body, reader }) => `${body} for ${reader}`),
       duplicated: duplicates.filter(({ count }) => count > 0).map(({ body }) => body),
-      outOfOrder: findOvertakes(due).flatMap(({ body, cause }) => (cause ? [] : [body])),
+      outOfOrder: findOvertaken(due),
       stuck: left,
       excused,
     };
@@ -182,17 +153,6 @@ export function createLedger(): Ledger {
     received: (reader, body) => void add(arrivals, `${reader} ${body}`),
     setBroker: (reader, place) => void places.set(reader, place),
     audits: (reader) => void audited.add(reader),
-    listUnderWay: () =>
-      listDue(readersOf.keys())
-        .filter(isMissing)
-        .map(({ body }) => body),
-    mayBeOvertaken: (cause, bodies) => addRisk(lateCauses, cause, bodies),
-    mayOvertake: (cause, bodies) => addRisk(earlyCauses, cause, bodies),
-    countOrder: () =>
-      countOrder(
-        [...new Set([...lateCauses.values(), ...earlyCauses.values()].flat())],
-        findOvertakes(listDue(readersOf.keys())).flatMap(({ cause }) => cause ?? []),
-      ),
     opened: (window, bodies, reader) => {
       for (const body of bodies)
         opened.set(body, [...(opened.get(body) ?? []), { window, reader }]);

@@ -1,4 +1,4 @@
-import { addOrderCounts, type OrderCounts } from "../support/histories/order-counts.ts";
+import type { OrderResult } from "../support/histories/order-gate.ts";
 import type { Cell } from "./cells.ts";
 import {
   findViolations,
@@ -16,8 +16,7 @@ export interface Report {
   readonly runs: number;
   /** Message counts by path and mode. */
   readonly paths: Readonly<Record<Cell, Count>>;
-  /** The permitted reorderings of FIFO queues without a home, by cause. */
-  readonly order: OrderCounts;
+  readonly order: readonly OrderResult[];
   /** Scenarios that violated an invariant. Reproduce one with `--runs 1 --seed S`. */
   readonly broken: readonly {
     readonly kind: ScenarioKind;
@@ -72,7 +71,7 @@ function addCounts(a: Count | undefined, b: Count): Count {
       };
 }
 
-export const emptyReport: Report = { runs: 0, paths: {}, order: {}, broken: [], faultCounts: {} };
+export const emptyReport: Report = { runs: 0, paths: {}, order: [], broken: [], faultCounts: {} };
 
 /** Combines the scenario results of one run. */
 export function buildReport(results: readonly ScenarioResult[]): Report {
@@ -82,12 +81,12 @@ export function buildReport(results: readonly ScenarioResult[]): Report {
 }
 
 function toReport(result: ScenarioResult): Report {
-  const { kind, seed, tallies, faultCounts, order = {} } = result;
+  const { kind, seed, tallies, faultCounts, order } = result;
   const violations = findViolations(result);
   return {
     runs: 1,
     paths: Object.fromEntries([...tallies].map(([cell, tally]) => [cell, toCounts(tally)])),
-    order,
+    order: order ? [order] : [],
     broken: violations.length > 0 ? [{ kind, seed, violations }] : [],
     faultCounts: Object.fromEntries(faultCounts),
   };
@@ -97,7 +96,7 @@ export function mergeReports(first: Report, second: Report): Report {
   return {
     runs: first.runs + second.runs,
     paths: mergeRecords(first.paths, second.paths, addCounts),
-    order: addOrderCounts(first.order, second.order),
+    order: [...first.order, ...second.order],
     broken: [...first.broken, ...second.broken],
     faultCounts: mergeRecords(first.faultCounts, second.faultCounts, plus),
   };

@@ -2,7 +2,7 @@ import type { SeedRange } from "../support/histories/workers.ts";
 import { drawDepthLag } from "../support/memory/depth-lag.ts";
 import { runMeshScenario } from "./bridge/mesh.ts";
 import { runBridgeScenario } from "./bridge/scenario.ts";
-import { runHandoverScenario } from "./network/handover-scenario.ts";
+import { runHandoverSeed } from "./network/handover-scenario.ts";
 import { runNetworkScenario } from "./network/scenario.ts";
 import { buildReport, emptyReport, mergeReports, type Report } from "./report.ts";
 
@@ -15,7 +15,7 @@ export async function runShare(
     emit(
       buildReport([
         await runNetworkScenario(at, undefined, drawDepthLag(at)),
-        await runHandoverScenario(at, undefined, drawDepthLag(at)),
+        await runHandoverSeed(at),
         await runBridgeScenario(at),
         await runMeshScenario(at),
       ]),

@@ -10,34 +10,34 @@ test.for([
   { seed: 910033, race: "a replay ends while later messages are hidden in the inbound queue" },
   { seed: 62809, race: "a late send joins a handover while the backlog has earlier messages" },
 ])("no group is reordered without a report when $race", async ({ seed }) => {
-  expect(findViolations(await runHandoverScenario(seed))).toEqual([]);
-});
-
-test.for([
-  { seed: 80186, cause: "uncounted backlog", messagesOvertaken: 1 },
-  { seed: 70520, cause: "outdated backlog count", messagesOvertaken: 3 },
-  { seed: 183534, cause: "overtaking parked message", messagesOvertaken: 2 },
-  { seed: 813516, cause: "early return", messagesOvertaken: 6 },
-] as const)("seed $seed reorders because of an $cause", async ({ seed, cause, ...count }) => {
-  const result = await runHandoverScenario(seed, undefined, drawDepthLag(seed));
+  const result = await runHandoverScenario(seed);
   expect(findViolations(result)).toEqual([]);
-  expect(result.order?.[cause]).toMatchObject(count);
+  expect(result.order).not.toMatchObject({ isReordered: true, isReported: false });
 });
 
-/** Counts messages delivered out of order, even if a known race explains them. */
-async function countOvertakenAtOneBroker(seed: number, ways: string) {
+test.for([80186, 70520, 183534])("the silent race of seed %i breaks no promise", async (seed) => {
+  expect(findViolations(await runHandoverScenario(seed, undefined, drawDepthLag(seed)))).toEqual(
+    [],
+  );
+});
+
+async function runAtOneBroker(seed: number, ways: string) {
   const fixed = { ways, hasOneConsumingBroker: true };
   const result = await runHandoverScenario(seed, undefined, drawDepthLag(seed), fixed);
   expect(findViolations(result)).toEqual([]);
-  return Object.values(result.order ?? {}).reduce((sum, count) => sum + count.messagesOvertaken, 0);
+  return result.order;
 }
 
 const seeds = Array.from({ length: 50 }, (_, index) => index + 1);
 
 test.for(seeds)("default consumers at one broker keep the order, seed %i", async (seed) => {
-  for (const ways of [pair, chain(3)]) expect(await countOvertakenAtOneBroker(seed, ways)).toBe(0);
+  for (const ways of [pair, chain(3)])
+    expect(await runAtOneBroker(seed, ways)).toMatchObject({
+      isPromised: true,
+      isReordered: false,
+    });
 });
 
 test("a second route to the consumers' broker can reorder a group", async () => {
-  expect(await countOvertakenAtOneBroker(48, mesh(3))).toBeGreaterThan(0);
+  expect(await runAtOneBroker(48, mesh(3))).toMatchObject({ isPromised: false, isReordered: true });
 });

@@ -1,8 +1,5 @@
-import { viewRows } from "../../../core/broker/state/rows.ts";
-import { hasSharedConsumers } from "../../../core/routing/view.ts";
-import { watchLaggingCounts, watchOrderReports } from "../../support/histories/order-risks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
-import type { DepthLag } from "../../support/memory/depth-lag.ts";
+import { type DepthLag, drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { chooseDefaultOptions } from "../../support/simulator/fifo-order.ts";
@@ -11,11 +8,9 @@ import { chain, mesh, networkOf, pair } from "../../support/simulator/topologies
 import { type Cell, createBody, findBodies, handoverCells } from "../cells.ts";
 import { createCellFaultInjector, type FaultInjector } from "../fault-injector.ts";
 import type { ScenarioResult } from "../invariants.ts";
-import { createLedger, type Ledger } from "../ledger.ts";
-import { listUncountedBacklog, watchUnseenBacklogs } from "./backlog-risks.ts";
+import { createLedger, hasReordering, type Ledger } from "../ledger.ts";
 import { createNetworkFaults } from "./faults.ts";
 import { listQueuedBodies } from "./final-state.ts";
-import { watchParkedAfterReturns } from "./parking-risks.ts";
 import { getDestinationName } from "./paths.ts";
 import type { FaultWrapper } from "./scenario.ts";
 
@@ -28,6 +23,13 @@ const minute = 60 * second;
  */
 const consumerStyles = ["exclusive", "exclusive", "balanced", "ranked", "shared"] as const;
 const actions = ["send", "send", "join", "join", "close", "close", "crash", "hush", "cut"] as const;
+
+/** Runs a seed as `npm run chaos` does. Every fourth seed is set up so that order is promised. */
+export function runHandoverSeed(seed: number, wrapFaults?: FaultWrapper): Promise<ScenarioResult> {
+  const ways = seed % 8 < 4 ? pair : chain(3);
+  const fixed = seed % 4 === 2 ? { ways, hasOneConsumingBroker: true } : {};
+  return runHandoverScenario(seed, wrapFaults, drawDepthLag(seed), fixed);
+}
 
 /** Overrides for scenario settings that are otherwise chosen at random. */
 interface FixedChoices {
@@ -79,11 +81,9 @@ export async function runHandoverScenario(
     disturbance: wrapFaults({ ...permitDeletedQueueRepeats(faults, ledger), getEventOutcome }, now),
   });
   clock.now = net.now;
-  watchOrderReports(net, (cause) => ledger.mayBeOvertaken(cause, ledger.listUnderWay()));
-  watchLaggingCounts(net, (hidden) => ledger.mayBeOvertaken("lagging count", findBodies(hidden)));
-  watchUnseenBacklogs(net, queue, ledger);
-  watchParkedAfterReturns(net, ledger);
+  const isReported = watchOrderReports(net);
 
+  const consumingBrokers = new Set<string>();
   const consumers: SimulatedClient[] = [];
   const join = async (): Promise<void> => {
     const options: Record<(typeof consumerStyles)[number], ConsumerOptions> = {
@@ -93,10 +93,9 @@ export async function runHandoverScenario(
       shared: {},
     };
     // Consumers of the shared queue also read its backlog, so only one runs at a time.
-    if (style === "shared") await end(consumers.pop(), "close");
+    if (style === "shared") await consumers.pop()?.close();
     const at = onlyBroker ?? pick("joins at", ids);
-    if (style === "shared")
-      ledger.mayOvertake("uncounted backlog", listUncountedBacklog(net, at, queue));
+    consumingBrokers.add(at);
     const client = net.connect(at);
     const chosen =
       style === "default" ? await chooseDefaultOptions(net.broker(at), queue) : options[style];
@@ -105,17 +104,8 @@ export async function runHandoverScenario(
   };
   const leave = async (how: "close" | "crash"): Promise<void> => {
     const [client] = consumers.splice(upTo("leaver", consumers.length) - 1, 1);
-    await end(client, how);
-  };
-  const end = async (client: SimulatedClient | undefined, how: "close" | "crash") => {
-    if (!client) return;
-    if (style === "shared")
-      ledger.mayOvertake(
-        "unregistered consumer",
-        await listUnregisteredReceives(net, client, queue),
-      );
-    if (how === "close") await client.close();
-    else client.goSilent();
+    if (how === "close") await client?.close();
+    else client?.goSilent();
   };
 
   const sent: string[] = [];
@@ -165,13 +155,20 @@ export async function runHandoverScenario(
   if (consumers.length === 0) await join();
   for (let turn = 0; turn < 60 && listQueuedBodies(net).length > 0; turn += 1) await run(minute);
 
+  const hasOneRoute = ways !== mesh(3) || producers.every((at) => consumingBrokers.has(at));
+  const tallies = ledger.check(listQueuedBodies(net));
   return {
     kind: "handover",
     seed,
-    tallies: ledger.check(listQueuedBodies(net)),
+    tallies,
     faultCounts: injector.faultCounts,
     exhausted: [],
-    order: ledger.countOrder(),
+    order: {
+      scenario: "handover",
+      isPromised: style === "default" && consumingBrokers.size === 1 && hasOneRoute,
+      isReordered: hasReordering(tallies),
+      isReported: isReported(),
+    },
   };
 }
 
@@ -213,17 +210,17 @@ function permitDeletedQueueRepeats<D extends Disturbance>(disturbance: D, ledger
   };
 }
 
-/**
- * Lists what a consumer of the shared queue has received, if it leaves before control has handled
- * its announcement. The broker can neither keep the backlog from it nor report that it read any.
- */
-async function listUnregisteredReceives(
-  net: SimulatedNetwork,
-  client: SimulatedClient,
-  queue: string,
-): Promise<readonly string[]> {
-  const view = await viewRows(net.broker(client.broker).stateStore).read(queue);
-  return hasSharedConsumers(view?.value.candidates ?? []) ? [] : client.bodies();
+/** Returns a function that says whether any broker has reported that it cannot keep the order. */
+function watchOrderReports(net: SimulatedNetwork): () => boolean {
+  let isReported = false;
+  for (const { stateStore } of net.brokers()) {
+    const { write } = stateStore;
+    stateStore.write = (kind, scope, id, value, revision) => {
+      if (kind === "fault" && value && id.startsWith("handover-abandoned|")) isReported = true;
+      return write(kind, scope, id, value, revision);
+    };
+  }
+  return () => isReported;
 }
 
 /**

@@ -1,8 +1,5 @@
 import type { SimulatedNetwork } from "../../support/simulator/network.ts";
-import { getCell, isTopic } from "../cells.ts";
 import type { FaultInjector } from "../fault-injector.ts";
-import type { Ledger } from "../ledger.ts";
-import { listQueuedBodies } from "./final-state.ts";
 import { ids, type Setup } from "./setup.ts";
 
 const minute = 60_000;
@@ -11,33 +8,23 @@ const linkStopMs = 15 * minute;
 /** The name of a deleted destination cannot be reused for ten minutes. */
 const nameReuseMs = 11 * minute;
 
-/**
- * Removes the chosen connector and queue in two deployments of all brokers. In between, queue
- * messages may overtake those parked for a link, so order holds only before and after. Topic
- * messages and local messages always keep their order.
- */
+/** Removes the chosen connector and queue in two deployments of all brokers. */
 export function createRemoval(
   net: SimulatedNetwork,
   injector: FaultInjector,
   { removed, cells, configuration }: Setup,
-  ledger: Pick<Ledger, "mayBeOvertaken">,
 ) {
   const deploy = async (removal: "marked" | "gone"): Promise<readonly string[]> => {
     const refusals: string[] = [];
     for (const at of ids) refusals.push((await net.redeploy(at, configuration(removal))) ?? "");
     return refusals.filter((refusal) => refusal !== "");
   };
-  let [begun, over] = [false, false];
+  let begun = false;
   return {
     hasBegun: () => begun,
-    keepsOrder: () => begun === over,
     begin: async (): Promise<void> => {
       if (!removed) return;
       begun = true;
-      ledger.mayBeOvertaken(
-        "removed connector",
-        listQueuedBodies(net).filter((body) => !isTopic(getCell(body))),
-      );
       injector.recordFault("removed connector", "deployment", cells);
       if (removed.queue) injector.recordFault("removed queue", "deployment", removed.queue.name);
       await deploy("marked");
@@ -48,7 +35,6 @@ export function createRemoval(
       await net.run(linkStopMs);
       const refusals = await deploy("gone");
       await net.run(nameReuseMs);
-      over = true;
       return refusals;
     },
   };

@@ -5,9 +5,9 @@ import { simulate } from "../../support/simulator/network.ts";
 import { type Cell, createBody, isFifo, isTopic } from "../cells.ts";
 import { createCellFaultInjector } from "../fault-injector.ts";
 import type { ScenarioResult } from "../invariants.ts";
-import { createLedger } from "../ledger.ts";
+import { createLedger, hasReordering } from "../ledger.ts";
 import { createNetworkFaults } from "./faults.ts";
-import { listQueuedBodies, runUntilEmpty } from "./final-state.ts";
+import { runUntilEmpty } from "./final-state.ts";
 import { createNativeSubscribers } from "./native-subscribers.ts";
 import { getDestinationName, getGroup, getMessagePath } from "./paths.ts";
 import { createReaders } from "./readers.ts";
@@ -59,8 +59,9 @@ export async function runNetworkScenario(
     }
   };
   const somePrefetch = () => (restores || draw("prefetch") < 0.75 ? {} : { prefetchSize: 5 });
-  if (hasFixedConsumer)
-    for (const cell of cells.filter(isFifo)) await consume(home, cell, somePrefetch());
+  const fifoCell = cells.find(isFifo);
+  const fifoOptions = fifoCell && hasFixedConsumer ? somePrefetch() : {};
+  if (fifoCell && hasFixedConsumer) await consume(home, fifoCell, fifoOptions);
   await net.run();
   for (const cell of cells) {
     const { topic } = getMessagePath(cell);
@@ -74,7 +75,7 @@ export async function runNetworkScenario(
   const restored = restores ? { at: pick("restored", ids), restore: () => {} } : undefined;
   if (restored) restored.restore = net.backUp(restored.at);
   if (restored && draw("an hour") < 0.5) await net.run(58 * minute);
-  const removal = createRemoval(net, injector, setup, ledger);
+  const removal = createRemoval(net, injector, setup);
   const counts = new Map<Cell, number>();
   const sendSome = (at: string, cell: Cell): void => {
     // Producers stop sending to a queue that is being removed.
@@ -97,8 +98,6 @@ export async function runNetworkScenario(
       way.topic === undefined ? way.queues : [...readers.of(way.topic), ...natives.of(way.topic)];
     for (const body of bodies)
       ledger.sent(body, due, isFifo(cell) ? getGroup(at, body) : undefined);
-    if (!isTopic(cell) && at !== home && !removal.keepsOrder())
-      ledger.mayBeOvertaken("removed connector", bodies);
     way.send(net, at, bodies);
     if (again.length > 0) way.send(net, at, again);
     // A FIFO resend has the same deduplication id, so it opens no window.
@@ -172,11 +171,6 @@ export async function runNetworkScenario(
         break;
     }
     if (restored && step === restoredAfter) {
-      // The restored table has no record of the backlog until the broker reconciles it.
-      ledger.mayBeOvertaken(
-        "restored table",
-        listQueuedBodies(net, (arn) => !arn.includes(`:spanmq-test-${restored.at}-`)),
-      );
       restored.restore();
       transients.recordRestore(restored.at);
       injector.recordFault("restored table", "table", cells);
@@ -206,13 +200,21 @@ export async function runNetworkScenario(
   }
   readers.note();
   natives.note();
+  const keepsQueueOrder = setup.hasOneRoute && !("prefetchSize" in fifoOptions);
+  const tallies = ledger.check(left);
   return {
     kind: "network",
     seed,
-    tallies: ledger.check(left),
+    tallies,
     faultCounts: injector.faultCounts,
     exhausted: [],
     refused,
-    order: ledger.countOrder(),
+    ...(fifoCell && {
+      order: {
+        scenario: "network",
+        isPromised: !restores && (isTopic(fifoCell) || keepsQueueOrder),
+        isReordered: hasReordering(tallies),
+      },
+    }),
   };
 }

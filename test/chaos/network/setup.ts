@@ -19,6 +19,7 @@ export interface Setup {
   readonly cells: readonly Cell[];
   readonly canReplay: boolean;
   readonly restores: boolean;
+  readonly hasOneRoute: boolean;
   /** A redundant link to remove in both directions, and optionally a queue at one broker. */
   readonly removed?: {
     readonly way: string;
@@ -107,6 +108,7 @@ export function drawSetup({ draw, pick }: Draws): Setup {
     cells,
     canReplay,
     restores,
+    hasOneRoute: links.length === 2,
     ...(removes && { removed }),
     home: pick("home", ids),
     hasFixedConsumer: canReplay || links.length > 2,

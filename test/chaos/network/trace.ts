@@ -7,20 +7,16 @@ import { readHeader } from "../../support/header.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
 import { findBodies, getCell, handoverCells } from "../cells.ts";
-import { runHandoverScenario } from "./handover-scenario.ts";
-import { runNetworkScenario } from "./scenario.ts";
+import { runHandoverSeed } from "./handover-scenario.ts";
+import { type FaultWrapper, runNetworkScenario } from "./scenario.ts";
 
 /** Traces a message through the seed's scenario, call by call, to explain a loss or duplicate. */
 export async function traceMessage(seed: number, body: string): Promise<readonly string[]> {
   const lines: string[] = [];
-  const runScenario = handoverCells.includes(getCell(body))
-    ? runHandoverScenario
-    : runNetworkScenario;
-  await runScenario(
-    seed,
-    (disturbance, now) => withTracing(disturbance, now, (line) => void lines.push(line)),
-    drawDepthLag(seed),
-  );
+  const trace: FaultWrapper = (disturbance, now) =>
+    withTracing(disturbance, now, (line) => void lines.push(line));
+  if (handoverCells.includes(getCell(body))) await runHandoverSeed(seed, trace);
+  else await runNetworkScenario(seed, trace, drawDepthLag(seed));
   const isAbout = (line: string): boolean => line.split(/[ ,]/).includes(body);
   const ids = new Set(
     lines

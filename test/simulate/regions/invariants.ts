@@ -1,8 +1,6 @@
 import { groupBy } from "../../../core/group-by.ts";
-import { chooseCause, countOrder, type OrderCounts } from "../../support/histories/order-counts.ts";
-import type { OrderCause } from "../../support/histories/order-risks.ts";
+import type { OrderResult } from "../../support/histories/order-gate.ts";
 import type { Delivery, History, MessageHistory, Replay } from "./history.ts";
-import { avoidedVisitedBroker, type OrderRisks } from "./order-risks.ts";
 
 export interface Outcome {
   readonly history: History;
@@ -11,7 +9,7 @@ export interface Outcome {
   /** The periods in which a region or a connection between regions had failed. */
   readonly outages: readonly { readonly start: number; readonly end: number }[];
   readonly wasForced: boolean;
-  readonly orderRisks: OrderRisks;
+  readonly isOrderPromised: boolean;
 }
 
 /** A client sends its receipts, and notices a promotion, within this time. */
@@ -28,27 +26,15 @@ export function findViolations(outcome: Outcome): readonly string[] {
     ),
     ...[
       ...findOvertakes(listReplays(messages)),
-      ...findOvertakes(listFirstDeliveries(messages, outcome)).filter(
-        (overtake) => !explainOvertake(overtake, outcome),
-      ),
+      ...(outcome.isOrderPromised ? findOvertakes(listFirstDeliveries(messages, outcome)) : []),
     ].map(({ earlier, later }) => `${later.body} overtook ${earlier.body}`),
   ];
 }
 
-export function countOvertakes(outcome: Outcome): OrderCounts {
-  const { history, orderRisks } = outcome;
-  const overtakes = findOvertakes(listFirstDeliveries([...history.messages.values()], outcome));
-  const causes = overtakes.flatMap((overtake) => explainOvertake(overtake, outcome) ?? []);
-  return countOrder([...new Set([...orderRisks.values(), causes].flat())], causes);
-}
-
-function explainOvertake(
-  { earlier, later }: Overtake,
-  { history, orderRisks }: Outcome,
-): OrderCause | undefined {
-  const risks = orderRisks.get(earlier.body);
-  if (risks) return chooseCause(risks);
-  return avoidedVisitedBroker(history, earlier.body, later.body) ? "visited broker" : undefined;
+export function describeOrder(outcome: Outcome): OrderResult {
+  const deliveries = listFirstDeliveries([...outcome.history.messages.values()], outcome);
+  const isReordered = findOvertakes(deliveries).length > 0;
+  return { scenario: "regions", isPromised: outcome.isOrderPromised, isReordered };
 }
 
 function checkMessage(message: MessageHistory, outcome: Outcome): readonly string[] {
@@ -113,7 +99,7 @@ interface Turn {
   readonly index: number;
 }
 
-/** A standby replays each group in order, whatever the brokers report about their consumers. */
+/** A standby replays each group in order, wherever the consumers are. */
 function listReplays(messages: readonly MessageHistory[]): readonly Turn[] {
   return messages.flatMap(({ body, group, replays: [replay] }) =>
     group && replay && !replay.isLate

@@ -1,14 +1,9 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
-import {
-  addOrderCounts,
-  findExceededCeilings,
-  type OrderCounts,
-} from "../../support/histories/order-counts.ts";
+import { type OrderResult, summariseOrder } from "../../support/histories/order-gate.ts";
 import { parseWholeNumber } from "../../support/histories/whole-number.ts";
 import { runInWorkers } from "../../support/histories/workers.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
-import { orderCeilings } from "./order-ceilings.ts";
 import { type RegionRun, runRegionScenario } from "./scenario.ts";
 
 const help = `npm run --silent simulate:regions -- [--runs N] [--seed S] [--workers W]
@@ -16,8 +11,8 @@ npm run --silent simulate:regions -- --seed S --trace BODY[,BODY]
 
 Loses the regions of simulated networks with standbys, for good or for a while, and checks the
 invariants in test/simulate/regions/invariants.ts. Prints each violation as it is found, and then
-a JSON report, whose "order" counts risks and actual reorderings by cause. Exits with code 1 if
-there was a violation, or a count is above its ceiling in test/simulate/regions/order-ceilings.ts.
+a JSON report, whose "order" counts the best-effort runs that reordered. Exits with code 1 if
+there was a violation, or they exceed the ceiling in test/support/histories/order-gate.ts.
 
   --runs N      number of runs (default: 300)
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
@@ -31,9 +26,9 @@ const warn = (text: string): void => void process.stderr.write(`${text}\n`);
 async function runAll(runs: number, seed: number, workers: number): Promise<void> {
   const counts: Record<string, number> = {};
   const broken: Omit<RegionRun, "counts" | "order">[] = [];
-  let order: OrderCounts = {};
-  function add({ counts: added, order: addedOrder, ...run }: RegionRun): void {
-    order = addOrderCounts(order, addedOrder);
+  const orderResults: OrderResult[] = [];
+  function add({ counts: added, order: result, ...run }: RegionRun): void {
+    if (result) orderResults.push(result);
     for (const [name, count] of Object.entries(added)) counts[name] = (counts[name] ?? 0) + count;
     if (run.violations.length === 0) return;
     const violations = run.violations.slice(0, 3);
@@ -42,8 +37,9 @@ async function runAll(runs: number, seed: number, workers: number): Promise<void
   }
   const entry = new URL("./share.entry.ts", import.meta.url);
   await runInWorkers(entry, { runs, seed, workers }, add, warn);
-  const aboveCeiling = findExceededCeilings(order, runs, orderCeilings);
-  print(JSON.stringify({ seed, runs, counts, order, broken, aboveCeiling }, null, 2));
+  const order = summariseOrder(orderResults);
+  const aboveCeiling = order.filter(({ isAboveCeiling }) => isAboveCeiling);
+  print(JSON.stringify({ seed, runs, counts, order, broken }, null, 2));
   process.exitCode = broken.length + aboveCeiling.length > 0 ? 1 : 0;
 }
 

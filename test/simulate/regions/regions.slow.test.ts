@@ -19,8 +19,9 @@ test("a promotion outlasts the messages that a crash left in the ingress queue",
   expect(violations).toEqual([]);
 });
 
-test("counts a group that splits because its earlier messages avoid a visited broker", async () => {
-  const { violations, order } = await runRegionScenario(938157);
-  expect(violations).toEqual([]);
-  expect(order["visited broker"]).toMatchObject({ runsReordered: 1 });
+test("a group that splits because its earlier messages avoid a visited broker breaks no promise", async () => {
+  expect(await runRegionScenario(938157)).toMatchObject({
+    violations: [],
+    order: { isPromised: false },
+  });
 });

@@ -5,7 +5,7 @@ import {
 } from "../../../core/config/timing.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { findPromotionBetween, isForced } from "../../../core/link/promotion.ts";
-import type { OrderCounts } from "../../support/histories/order-counts.ts";
+import type { OrderResult } from "../../support/histories/order-gate.ts";
 import { createPicks, type Picks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import type { DepthLag } from "../../support/memory/depth-lag.ts";
@@ -13,8 +13,7 @@ import { Livelock } from "../../support/simulator/network.ts";
 import { decide, readPromotions } from "../../support/simulator/promotions.ts";
 import { crashAtCall } from "../../support/simulator/standby.ts";
 import type { History } from "./history.ts";
-import { countOvertakes, findViolations } from "./invariants.ts";
-import { watchOrderRisks } from "./order-risks.ts";
+import { describeOrder, findViolations } from "./invariants.ts";
 import { logFifoRouting } from "./views.ts";
 import { createWorld, queues, type World } from "./world.ts";
 
@@ -26,8 +25,7 @@ export interface RegionRun {
   readonly violations: readonly string[];
   /** How often each situation occurred. */
   readonly counts: Readonly<Record<string, number>>;
-  /** The permitted reorderings, by cause. */
-  readonly order: OrderCounts;
+  readonly order?: OrderResult;
 }
 
 /** Prints a run's incidents, and the journey of the messages with these bodies. */
@@ -59,7 +57,6 @@ export async function runRegionScenario(
   const log = (line: string) => trace?.print(`${new Date(net.now()).toISOString()} ${line}`);
   if (trace) history.follow(trace.bodies, log);
   if (trace) logFifoRouting(net, log);
-  const orderRisks = watchOrderRisks(world, log);
   const counts: Record<string, number> = {};
   const scene: Scene = {
     world,
@@ -75,16 +72,16 @@ export async function runRegionScenario(
     lost = await runIncidents(scene);
   } catch (error) {
     if (!(error instanceof Livelock)) throw error;
-    return { seed, violations: [`livelock: ${error.message}`], counts, order: {} };
+    return { seed, violations: [`livelock: ${error.message}`], counts };
   }
 
   const wasForced = counts.promotion !== undefined;
-  const outcome = { history, lost, outages, wasForced, orderRisks };
+  const outcome = { history, lost, outages, wasForced, isOrderPromised: world.isOrderPromised() };
   return {
     seed,
     violations: [...scene.violations, ...findViolations(outcome)],
     counts: { ...counts, ...countMessages(history) },
-    order: countOvertakes(outcome),
+    order: describeOrder(outcome),
   };
 }
 

@@ -45,6 +45,7 @@ export async function createWorld(picks: Picks, lag: DepthLag) {
   const consumers: { readonly client: SimulatedClient; readonly queue: string }[] = [];
   const producers = new Map(ids.map((id) => [id, connect(id)]));
   const outages: { start: number; end: number }[] = [];
+  const fifoJoins: { readonly at: string; readonly isDefault: boolean }[] = [];
 
   function connect(at: string): SimulatedClient {
     const client = net.connect(at);
@@ -69,6 +70,7 @@ export async function createWorld(picks: Picks, lag: DepthLag) {
   async function join(at: string, queue: string, delayMs: number): Promise<void> {
     const client = connect(at);
     const isDefault = chance("default consumer", 0.5);
+    if (queue.endsWith(".fifo")) fifoJoins.push({ at, isDefault });
     const defaults = queue.endsWith(".fifo")
       ? await chooseDefaultOptions(net.broker(at), queue)
       : {};
@@ -99,6 +101,10 @@ export async function createWorld(picks: Picks, lag: DepthLag) {
   return {
     ...{ net, history, ids, standbys, mode, outages, state, consumers, send, join },
     run: net.run,
+    /** Whether there is one route, and all FIFO consumers had default options and one broker. */
+    isOrderPromised: (): boolean =>
+      ids.length === 2 &&
+      fifoJoins.every(({ at, isDefault }) => isDefault && at === fifoJoins[0]?.at),
     async leave(index: number): Promise<void> {
       const [consumer] = consumers.splice(index, 1);
       if (!consumer) return;
