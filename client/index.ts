@@ -1,8 +1,9 @@
 export type { Connection, Consumer, SpanMqConnection } from "./api.ts";
 export { connect } from "./connect.ts";
-export type { Handler } from "./consumer/handler.ts";
+export type { BatchHandler, Handler } from "./consumer/handler.ts";
 export type { ReceivedMessage, SpanMqMessage } from "./consumer/message.ts";
 export type { StandardSchema, ValidatedMessage } from "./consumer/schema.ts";
+export type { WorkerMessage } from "./consumer/signal.ts";
 export { UnrecoverableError } from "./consumer/unrecoverable.ts";
 export type {
   BrokerMove,
@@ -36,3 +37,10 @@ export type {
   SubscribeOptions,
 } from "./shared/options.ts";
 export { UnprotectedError } from "./standby/copy-sender.ts";
+export type {
+  CloseOptions,
+  ConsumeBatchOptions,
+  ConsumerHealth,
+  SpanMqConsumer,
+  WorkerConnection,
+} from "./worker/api.ts";

@@ -27,6 +27,7 @@ import { reportExpired, returnToDemoted } from "./expired.ts";
 import { type FlowControlled, flowControlOption } from "./flow-control.ts";
 import type { MessageHandler } from "./handler.ts";
 import { type SpanMqMessage, toReceivedMessage } from "./message.ts";
+import { toOutcome } from "./outcome.ts";
 import { type Outcome, pollQueue } from "./poll.ts";
 import {
   type Delivery,
@@ -290,12 +291,7 @@ export async function deadLetterExpired(
   }
 }
 
-export function toOutcome(result: unknown): Outcome {
-  const later = typeof result === "object" && result !== null && "later" in result && result.later;
-  if (typeof later !== "number") return "acknowledge";
-  // NaN is not a usable delay, but the handler did ask for redelivery.
-  return Number.isNaN(later) ? "retry" : { later };
-}
+export { toOutcome };
 
 /** The broker creates a wildcard consumer's queue only when a destination matches. */
 async function isUnmatchedWildcard(

@@ -1,6 +1,6 @@
 import type { HandlerFailure } from "../../core/presence/presence.ts";
 import type { MessageHandler } from "./handler.ts";
-import { describeHandlerError } from "./redelivery.ts";
+import { describeHandlerError } from "./outcome.ts";
 
 /** Another consumer may have handled the message since, so a failure is reported only this long. */
 const reportForMs = 300_000;

@@ -1,4 +1,5 @@
 import type { ReceivedMessage, SpanMqMessage } from "./message.ts";
+import type { WorkerMessage } from "./signal.ts";
 
 /**
  * Processes one message. Returning acknowledges it. Throwing redelivers it after the queue's
@@ -7,6 +8,15 @@ import type { ReceivedMessage, SpanMqMessage } from "./message.ts";
  */
 export type Handler<Message extends ReceivedMessage = ReceivedMessage> = (
   message: Message,
+) => unknown;
+
+/**
+ * Processes a batch, which is never empty. Returning acknowledges its messages, and throwing
+ * redelivers them. Returning `{ failed: [message] }` redelivers only those. `{ later: ms }`
+ * postpones the failed messages, or all of them if there is no `failed`.
+ */
+export type BatchHandler<Message extends ReceivedMessage = WorkerMessage> = (
+  messages: [Message, ...Message[]],
 ) => unknown;
 
 /** A handler as the client calls it. */

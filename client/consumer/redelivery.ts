@@ -1,4 +1,3 @@
-import { inspect } from "node:util";
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
 import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
@@ -17,6 +16,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { isStoreFailure, SpanMqError } from "../shared/errors.ts";
 import { getDeliveryCounter } from "./delivery-counter.ts";
 import { reportExhausted } from "./expired.ts";
+import { describeHandlerError } from "./outcome.ts";
 import type { Outcome } from "./poll.ts";
 import { isUnrecoverable } from "./unrecoverable.ts";
 
@@ -30,7 +30,6 @@ export interface Delivery {
 /** A message that entered its SQS queue this long after its send may come from a dead consumer. */
 const rerouteThresholdMs = 60_000;
 const maxStoreRetrySeconds = 60;
-const maxErrorLength = 300;
 
 /**
  * Runs a handler and applies the destination's redelivery policy to its result. Never rejects.
@@ -207,10 +206,4 @@ function reportHandlerFailure(
   context.onProblem(
     new SpanMqError(`${text}, which ${consequence}`, { code: "HANDLER_FAILED", cause }),
   );
-}
-
-/** The text reaches logs and terminals, so it is one short line without control characters. */
-export function describeHandlerError(cause: unknown): string {
-  const text = cause instanceof Error ? `${cause.name}: ${cause.message}` : inspect(cause);
-  return text.slice(0, maxErrorLength).replace(/\p{C}+/gu, " ");
 }

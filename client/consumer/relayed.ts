@@ -1,10 +1,11 @@
 import { readPointer } from "../../core/message/pointer.ts";
 import { isExpired } from "../../core/routing/expiry.ts";
 import { downloadBody } from "../large/download.ts";
-import { deadLetterExpired, toOutcome } from "./consumer.ts";
+import { deadLetterExpired } from "./consumer.ts";
 import type { FlowControl } from "./flow-control.ts";
 import type { MessageHandler } from "./handler.ts";
 import { toReceivedMessage } from "./message.ts";
+import { toOutcome } from "./outcome.ts";
 import type { Outcome } from "./poll.ts";
 import { type Delivery, deliverWithPolicy } from "./redelivery.ts";
 import { defaultVisibilitySeconds } from "./source-queue.ts";

@@ -1,6 +1,7 @@
 import { invalidArgument } from "../shared/errors.ts";
 import type { Handler, MessageHandler } from "./handler.ts";
 import { type SpanMqMessage, withJsonMethod } from "./message.ts";
+import { type WorkerMessage, withSignal } from "./signal.ts";
 import { invalidMessageError } from "./unrecoverable.ts";
 
 /** The part of the Standard Schema interface that SpanMQ uses. Zod and Valibot implement it. */
@@ -33,6 +34,9 @@ export interface ValidatedMessage<Data> extends SpanMqMessage {
 export type MessageFor<Schema> =
   Schema extends StandardSchema<infer Data> ? ValidatedMessage<Data> : SpanMqMessage;
 
+/** Like `MessageFor`, with a `signal`. */
+export type WorkerMessageFor<Schema> = MessageFor<Schema> & WorkerMessage;
+
 const maxReportedIssues = 5;
 
 /** Throws unless the option is omitted or a Standard Schema. */
@@ -56,7 +60,8 @@ export function applySchema(
   return async (message) => {
     const result = await validate(schema, message.json());
     if (result.issues) throw invalidMessageError(message.id, describeIssues(result.issues));
-    return handleValid(withJsonMethod({ ...message, data: result.value }));
+    const valid = withJsonMethod({ ...message, data: result.value });
+    return handleValid("signal" in message ? withSignal(valid, message as WorkerMessage) : valid);
   };
 }
 

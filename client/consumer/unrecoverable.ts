@@ -25,7 +25,11 @@ export function invalidMessageError(messageId: string, text: string): SpanMqErro
  */
 export function isUnrecoverable(error: unknown, messageId: string): error is Error {
   if (typeof error !== "object" || error === null || isStoreFailure(error)) return false;
-  if (brand in error) return true;
-  const invalid = error as { readonly code?: unknown; readonly messageId?: unknown };
-  return invalid.code === "INVALID_MESSAGE" && invalid.messageId === messageId;
+  return brand in error || isInvalidMessage(error, messageId);
+}
+
+/** Whether the error says that this message's body is invalid. */
+export function isInvalidMessage(error: unknown, messageId: string): boolean {
+  const invalid = error as { readonly code?: unknown; readonly messageId?: unknown } | undefined;
+  return invalid?.code === "INVALID_MESSAGE" && invalid.messageId === messageId;
 }

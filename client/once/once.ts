@@ -8,6 +8,13 @@ import {
   deliverOnce,
 } from "../../core/delivery/deliver.ts";
 import type { Rejection } from "../../core/delivery/rejection.ts";
+import {
+  toBatchResult,
+  toOutcome,
+  toVerdicts,
+  unwrapVerdict,
+  type Verdict,
+} from "../consumer/outcome.ts";
 import { invalidArgument, requireOptions, SpanMqError } from "../shared/errors.ts";
 
 /** Records which messages were handled. Create one with `dynamoStore` or `memoryStore`. */
@@ -50,6 +57,10 @@ export type Once<T> =
    */
   | { readonly later: number };
 
+interface MessageClaim extends Delivery<null> {
+  readonly message: Identified;
+}
+
 /**
  * `once` reuses the broker's deduplication, with the handler in place of a send. That code first
  * writes a claim: a record that the message is being handled. Reporting a failed handler as a
@@ -65,6 +76,9 @@ const handlerRejection: Rejection = {
  * Wraps a handler so that it runs once per message id, however often the message is delivered.
  * If the handler throws, the claim is released and the error is rethrown.
  *
+ * It also wraps a batch handler, which then receives only the messages that are not duplicates.
+ * Their ids are recorded after it returns, except those in `failed`.
+ *
  * Crash window: if the process dies before the store records the result, the handler runs again
  * after `handlerTimeout`. docs/guides/once.md lists every case.
  *
@@ -75,7 +89,7 @@ const handlerRejection: Rejection = {
  * });
  * await connection.consume("queue://orders.new", book);
  */
-export function once<M extends Identified, T>(
+export function once<M extends Identified | readonly Identified[] = Identified, T = unknown>(
   handler: (message: M) => Promise<T> | T,
   options: OnceOptions,
 ): (message: M) => Promise<Once<T>> {
@@ -89,56 +103,58 @@ export function once<M extends Identified, T>(
     throw invalidArgument(
       "store is missing: pass dynamoStore({ table }), or memoryStore() for one process",
     );
-  const runHandler = async (message: M): Promise<T> => handler(message);
 
-  return async (message) => {
-    const claim = buildClaim(message, scope);
+  return async (input) => {
+    const isBatch = Array.isArray(input);
+    const messages = (isBatch ? input : [input]) as readonly Identified[];
+    const claims = messages.map((message) => ({ ...buildClaim(message, scope), message }));
+    const unfinished = new Map<Identified, Verdict>();
     let result: PromiseSettledResult<T> | undefined;
-    const strategy: DeliveryStrategy<null, Delivery<null>> = {
+
+    async function runHandler(claimed: readonly Identified[]): Promise<T> {
+      const value = await handler(isBatch ? ([...claimed] as unknown as M) : input);
+      const verdicts = isBatch ? toVerdicts(value, claimed) : [readVerdict(input, value)];
+      for (const [index, verdict] of verdicts.entries())
+        if (verdict !== "acknowledge") unfinished.set(claimed[index] as Identified, verdict);
+      return value;
+    }
+
+    const strategy: DeliveryStrategy<null, MessageClaim> = {
       audit: store,
       attempt: randomUUID(),
       handlerTimeoutMs: handlerTimeout,
-      sendBatch: async () => {
-        [result] = await Promise.allSettled([runHandler(message)]);
-        const isHandled =
-          result.status === "fulfilled" && !asksForRedelivery(message, result.value);
-        return [isHandled ? { status: "accepted" } : handlerRejection];
+      sendBatch: async (granted) => {
+        [result] = await Promise.allSettled([runHandler(granted.map(({ message }) => message))]);
+        const hasThrown = result.status === "rejected";
+        return granted.map(({ message }) =>
+          hasThrown || unfinished.has(message) ? handlerRejection : { status: "accepted" },
+        );
       },
     };
     const startedAt = now();
-    const [deliveryResult] = await deliverOnce(strategy, [claim], startedAt).catch(
-      (cause: unknown) => {
-        // Before the handler has run, only the store can fail.
-        throw result ? cause : storeError(message, String(cause), cause);
-      },
-    );
+    const deliveries = await deliverOnce(strategy, claims, startedAt).catch((cause: unknown) => {
+      // Before the handler has run, only the store can fail.
+      throw result ? cause : storeError(messages[0] as Identified, String(cause), cause);
+    });
     if (result?.status === "rejected") throw result.reason;
-    if (result && asksForRedelivery(message, result.value)) return { later: result.value.later };
-    if (deliveryResult?.outcome === "delivered" && result) {
-      return {
-        ran: true,
-        value: result.value,
-        settled: deliveryResult.settled && now() - startedAt <= handlerTimeout,
-      };
+    for (const entry of deliveries) {
+      const { message } = entry.delivery;
+      if (entry.outcome === "in-progress") unfinished.set(message, { later: entry.retryAfterMs });
+      else if (entry.outcome === "retry" && !unfinished.has(message))
+        unfinished.set(message, { error: storeError(message, describeStoreFailure(entry)) });
     }
-    if (deliveryResult?.outcome === "duplicate") return { skipped: "duplicate" };
-    if (deliveryResult?.outcome === "in-progress") return { later: deliveryResult.retryAfterMs };
-    throw storeError(message, describeStoreFailure(deliveryResult));
+    const [verdict] = unfinished.values();
+    if (verdict && !(isBatch && result)) return unwrapVerdict(verdict) as Once<T>;
+    if (!result) return { skipped: "duplicate" };
+    const isRecorded = deliveries.every((entry) => entry.outcome !== "delivered" || entry.settled);
+    const settled = isRecorded && now() - startedAt <= handlerTimeout;
+    return { ran: true, value: result.value, settled, ...toBatchResult(unfinished) };
   };
 }
 
 /** `later` is an instruction only for a `ReceivedMessage`. For other input it is a plain value. */
-function asksForRedelivery(
-  message: Identified,
-  value: unknown,
-): value is { readonly later: number } {
-  if (!("deliveryCount" in message)) return false;
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "later" in value &&
-    typeof value.later === "number"
-  );
+function readVerdict(message: object, value: unknown): Verdict {
+  return "deliveryCount" in message ? toOutcome(value) : "acknowledge";
 }
 
 function buildClaim(message: Identified, scope: string | undefined): Delivery<null> {
@@ -168,10 +184,8 @@ function getDefaultScope({ id, destination }: Identified): string {
   );
 }
 
-function describeStoreFailure(
-  deliveryResult: DeliveryResult<null, Delivery<null>> | undefined,
-): string {
-  return deliveryResult?.outcome === "retry" && "why" in deliveryResult.sendResult
+function describeStoreFailure(deliveryResult: DeliveryResult<null, MessageClaim>): string {
+  return deliveryResult.outcome === "retry" && "why" in deliveryResult.sendResult
     ? deliveryResult.sendResult.why
     : "the store did not respond";
 }

@@ -1,0 +1,32 @@
+import type { SpanMqMessage } from "./message.ts";
+
+/** The message that a consumer's handler receives. */
+export interface WorkerMessage extends SpanMqMessage {
+  /**
+   * Aborts when the handler has run out of time, so that its result no longer counts. Pass it to
+   * `fetch` and similar calls. The messages of a batch share one signal.
+   */
+  readonly signal: AbortSignal;
+}
+
+type SignalSource = Pick<WorkerMessage, "signal">;
+
+const sourceKey = Symbol("signalSource");
+/** V8 keeps an object fast only if its accessors are shared. */
+const accessor: PropertyDescriptor = {
+  get(this: { [sourceKey]: SignalSource }) {
+    return this[sourceKey].signal;
+  },
+};
+
+/**
+ * Adds `signal`, which reads the source's signal only on use, because creating one is expensive.
+ * It is not enumerable, so that `structuredClone` can still copy the message.
+ */
+export function withSignal<M extends SpanMqMessage>(
+  message: M,
+  source: SignalSource,
+): M & WorkerMessage {
+  Object.defineProperty(message, sourceKey, { value: source, writable: true });
+  return Object.defineProperty(message, "signal", accessor) as M & WorkerMessage;
+}
