@@ -15,7 +15,7 @@ export type {
 } from "./destinations/declared-queue.ts";
 export type { DeclaredTopic } from "./destinations/declared-topic.ts";
 export type { DurableSubscription } from "./destinations/durable-subscription.ts";
-export type { EventSourceOptions } from "./destinations/lambda-consumer.ts";
+export type { EventSourceOptions } from "./destinations/event-source-options.ts";
 export { Broker, type BrokerAttributes } from "./imported/broker.ts";
 export type {
   ImportedQueue,

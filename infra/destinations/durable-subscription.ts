@@ -18,9 +18,9 @@ import { getTopicSources } from "../iam/existing.ts";
 import { checkGrant } from "../iam/grantee-check.ts";
 import { getTimeoutSeconds, grantPermissions } from "../iam/grants.ts";
 import { allowTopics } from "../iam/policies.ts";
+import { type EventSourceOptions, getWindowSeconds } from "./event-source-options.ts";
 import {
   connectToQueue,
-  type EventSourceOptions,
   getSubscriptionSource,
   warnOfUnlimitedRedelivery,
 } from "./lambda-consumer.ts";
@@ -90,7 +90,7 @@ export class DurableSubscription extends Construct {
     const resource = this.queue.node.defaultChild as CfnQueue;
     resource.visibilityTimeout = Math.max(
       resource.visibilityTimeout ?? 0,
-      getVisibilitySeconds(getTimeoutSeconds(consumer)),
+      getVisibilitySeconds(getTimeoutSeconds(consumer), getWindowSeconds(options)),
     );
     if (!resource.redrivePolicy) warnOfUnlimitedRedelivery(this, source.label, consumer);
   }

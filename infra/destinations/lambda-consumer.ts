@@ -1,7 +1,7 @@
 // Connects Lambda functions to destinations. The event source or subscription lives in the
 // function's stack, so the broker's stack does not depend on it.
 
-import { Annotations, Stack, Token } from "aws-cdk-lib";
+import { Annotations, Stack } from "aws-cdk-lib";
 import type { IFunction } from "aws-cdk-lib/aws-lambda";
 import type { CfnSubscription, ITopic } from "aws-cdk-lib/aws-sns";
 import { LambdaSubscription } from "aws-cdk-lib/aws-sns-subscriptions";
@@ -15,24 +15,8 @@ import type { Permission } from "../constructs/function.ts";
 import { areKnownToDiffer, checkGrant } from "../iam/grantee-check.ts";
 import { grantPermissions } from "../iam/grants.ts";
 import { warnOfDiscardedEvents } from "./discarded-events.ts";
+import { type EventSourceOptions, resolveEventSource } from "./event-source-options.ts";
 import { type BrokerName, setBrokerEnvironment } from "./function-environment.ts";
-
-/** Lambda allows larger batches only from a standard queue, and with a batching window. */
-const maxBatchSize = 10;
-
-export interface EventSourceOptions {
-  /**
-   * The maximum number of messages per invocation, from 1 to 10. In a FIFO batch, the messages
-   * behind a failing one use up their receives with it.
-   * @default - 10, or 1 for a FIFO queue
-   */
-  readonly batchSize?: number;
-  /**
-   * The maximum number of concurrent invocations, at least 2.
-   * @default - no limit
-   */
-  readonly maxConcurrency?: number;
-}
 
 /** An SQS queue of the broker, and what a function needs to poll it. */
 interface QueueSource {
@@ -41,15 +25,22 @@ interface QueueSource {
   readonly queueName: string;
   readonly queueArn: string;
   readonly permissions: readonly Permission[];
+  /** The network file declares a consumer of the queue. */
+  readonly isConfigured: boolean;
 }
 
-export function getQueueSource({ local }: BrokerName, name: string): QueueSource {
+export function getQueueSource(
+  { local }: BrokerName,
+  name: string,
+  configured: BrokerConfig["consumers"],
+): QueueSource {
   const destination = { kind: "queue", name } as const;
   return {
     label: `queue ${name}`,
     queueName: local.queue(name),
     queueArn: local.destinationArn(destination),
     permissions: getLambdaPermissions(local, [{ ...destination, isLiteral: true }]),
+    isConfigured: configured.some((consumer) => consumer.destination === `queue://${name}`),
   };
 }
 
@@ -65,6 +56,7 @@ export function getSubscriptionSource(
     queueName,
     queueArn,
     permissions: [...getDurablePermissions(local, queueArn), ...getLambdaPermissions(local, [])],
+    isConfigured: true,
   };
 }
 
@@ -72,8 +64,8 @@ export function getSubscriptionSource(
 export function connectToQueue(
   scope: Construct,
   broker: BrokerName,
-  { label, queueName, queueArn, permissions }: QueueSource,
-  { consumer, batchSize, maxConcurrency }: EventSourceOptions & { readonly consumer: IFunction },
+  { label, queueName, queueArn, permissions, isConfigured }: QueueSource,
+  { consumer, ...options }: EventSourceOptions & { readonly consumer: IFunction },
 ): Construct {
   const { region } = broker.local.location;
   if (areKnownToDiffer(consumer.env.region, region))
@@ -81,15 +73,14 @@ export function connectToQueue(
       `${label} is in ${region}, and Lambda cannot poll it from ` +
         `${consumer.env.region}: add ${consumer.node.path} to a broker in its own region`,
     );
-  if (batchSize !== undefined && batchSize !== 1 && !Token.isUnresolved(batchSize)) {
-    checkBatchSize(label, batchSize);
-    if (isFifoName(queueName)) warnOfFifoBatches(scope, label);
-  }
+  const isFifo = isFifoName(queueName);
+  const settings = resolveEventSource(label, isFifo, options);
+  if (isFifo && settings.batchSize > 1) warnOfFifoBatches(scope, label);
+  if (settings.enabled === false && isConfigured) warnOfDisabledConsumer(scope, label, consumer);
   const eventSource = addQueueEventSource(consumer, `Batches-${queueName}`, {
+    ...settings,
     queueArn,
     consumer,
-    batchSize: batchSize ?? (isFifoName(queueName) ? 1 : maxBatchSize),
-    maxConcurrency,
   });
   const grant = grantPermissions(consumer, permissions);
   checkGrant(scope, broker.local, consumer, grant).applyBefore(eventSource);
@@ -175,9 +166,12 @@ export function warnOfUnlimitedRedelivery(
   );
 }
 
-function checkBatchSize(label: string, batchSize: number): void {
-  if (!Number.isInteger(batchSize) || batchSize < 1 || batchSize > maxBatchSize)
-    throw new Error(
-      `${label}: batchSize ${batchSize} must be a whole number from 1 to ${maxBatchSize}`,
-    );
+/** The broker cannot tell that a consumer in its configuration is this disabled function. */
+function warnOfDisabledConsumer(scope: Construct, label: string, consumer: IFunction): void {
+  Annotations.of(scope).addWarningV2(
+    "spanmq:disabled-consumer",
+    `${label}: ${consumer.node.path} is disabled, but the entry in the broker's "consumers" keeps ` +
+      "collecting messages. Enable the function before SQS deletes them at the end of their " +
+      "retention period",
+  );
 }

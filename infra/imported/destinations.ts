@@ -4,6 +4,7 @@ import type { IFunction } from "aws-cdk-lib/aws-lambda";
 import { type ITopic, Topic } from "aws-cdk-lib/aws-sns";
 import { Construct } from "constructs";
 import { findVisibilitySeconds, hasSqsRedrive } from "../../core/config/redelivery.ts";
+import { getMaxBatchingSeconds } from "../../core/config/timing.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { findExisting } from "../../core/destination/existing.ts";
 import { getDurablePermissions, getRequestPermissions } from "../access/applications.ts";
@@ -11,12 +12,12 @@ import type { DeclaredSubscription } from "../access/destinations.ts";
 import type { Topology } from "../config/topology.ts";
 import { getVisibilitySeconds } from "../constructs/queue.ts";
 import { BrokerDestination } from "../destinations/broker-destination.ts";
+import { type EventSourceOptions, getWindowSeconds } from "../destinations/event-source-options.ts";
 import type { BrokerName } from "../destinations/function-environment.ts";
 import {
   checkTopicDelivers,
   connectToQueue,
   connectToTopic,
-  type EventSourceOptions,
   getQueueSource,
   getSubscriptionSource,
   warnOfUnlimitedRedelivery,
@@ -56,9 +57,10 @@ export class ImportedQueue extends BrokerDestination {
           'broker\'s "consumers" in the network configuration',
       );
     if (!findExisting(this.#topology.local.location, destination))
-      checkQueueSettings(this, this.#topology, destination, consumer);
+      checkQueueSettings(this, this.#topology, destination, consumer, options);
     const broker = toBrokerName(this.#topology);
-    connectToQueue(this, broker, getQueueSource(broker, this.#name), { ...options, consumer });
+    const source = getQueueSource(broker, this.#name, this.#topology.config.consumers);
+    connectToQueue(this, broker, source, { ...options, consumer });
   }
 }
 
@@ -129,7 +131,7 @@ export class ImportedSubscription extends Construct {
   /** Invokes a Lambda function with the subscription's messages, as a queue's `addConsumer` does. */
   addConsumer(consumer: IFunction, options: EventSourceOptions = {}): void {
     const { name, topic, ownQueue } = this.#subscription;
-    checkQueueSettings(this, this.#topology, topic, consumer);
+    checkQueueSettings(this, this.#topology, topic, consumer, options);
     const broker = toBrokerName(this.#topology);
     connectToQueue(this, broker, getSubscriptionSource(broker, name, ownQueue), {
       ...options,
@@ -148,18 +150,23 @@ function checkQueueSettings(
   { config }: Topology,
   destination: Destination,
   consumer: IFunction,
+  options: EventSourceOptions,
 ): void {
   const key = toDestinationKey(destination);
   const visibilitySeconds = findVisibilitySeconds(config, destination) ?? defaultVisibilitySeconds;
   const timeoutSeconds = getTimeoutSeconds(consumer);
-  const neededSeconds = getVisibilitySeconds(timeoutSeconds);
+  const windowSeconds = getWindowSeconds(options);
+  const heldSeconds = timeoutSeconds + getMaxBatchingSeconds(windowSeconds);
+  const neededSeconds = getVisibilitySeconds(timeoutSeconds, windowSeconds);
   if (visibilitySeconds < neededSeconds) {
+    const activity = windowSeconds > 0 ? "collect a batch and run" : "run";
     const problem =
       `${key} has a visibility timeout of ${visibilitySeconds} seconds, and ` +
-      `${consumer.node.path} can run for ${timeoutSeconds}: set "visibilityTimeoutSeconds": ` +
+      `${consumer.node.path} can ${activity} for ${heldSeconds}: set "visibilityTimeoutSeconds": ` +
       `${neededSeconds} in its destination policy, and deploy broker ${config.broker} first`;
-    // Lambda would refuse the event source. An imported function's timeout is only assumed.
-    if (visibilitySeconds < timeoutSeconds && consumer.node.defaultChild) throw new Error(problem);
+    // Lambda would refuse the event source, or receive a message that it still holds.
+    // An imported function's timeout is only assumed.
+    if (visibilitySeconds < heldSeconds && consumer.node.defaultChild) throw new Error(problem);
     Annotations.of(scope).addWarningV2("spanmq:short-visibility", problem);
   }
   if (!hasSqsRedrive(config, destination)) warnOfUnlimitedRedelivery(scope, key, consumer);

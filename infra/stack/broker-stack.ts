@@ -13,6 +13,7 @@ import { findSqsRedrive } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
+import { getDeclaredSubscription } from "../access/destinations.ts";
 import { checkHomeIsDeclared } from "../access/homes.ts";
 import type { BrokerBridge } from "../bridge/broker-bridge.ts";
 import { Deployment } from "../broker/deployment.ts";
@@ -264,6 +265,18 @@ export class BrokerStack extends BrokerStackBase {
     return declared;
   }
 
+  /**
+   * Returns a durable subscription that the network configuration declares.
+   *
+   * @param name `clientID:subscriptionName`
+   * @throws If the broker's `consumers` do not declare it.
+   */
+  durableSubscription(name: string): DurableSubscription {
+    const { config, local } = this.#topology;
+    const { ownQueue } = getDeclaredSubscription(config, name);
+    return this.#destinations.node.findChild(local.clientQueue(ownQueue)) as DurableSubscription;
+  }
+
   /** Creates the queue that passes topic messages to the dispatch function, unless it exists. */
   #ensureFeed(): void {
     this.#feed ??= new Feed(this.resources, "Feed", {
@@ -303,6 +316,7 @@ export class BrokerStack extends BrokerStackBase {
       deadLetters: isFifoName(name)
         ? this.#ensureFifoResources().deadLetters
         : this.resources.deadLetters,
+      configuredConsumers: this.#topology.config.consumers,
       declareConsumer: (consumer: DeclaredConsumer) => this.#declareConsumer(consumer),
     };
   }

@@ -73,9 +73,6 @@ test("addConsumer takes a batchSize, and warns if it is above 1 on a FIFO queue"
   broker.queue("b.fifo").addConsumer(consumer);
   broker.queue("c.fifo").addConsumer(consumer, { batchSize: 5 });
   broker.queue("d.fifo").configureForLambda(1);
-  expect(() => broker.queue("a").addConsumer(consumer, { batchSize: 11 })).toThrow(
-    "queue a: batchSize 11 must be a whole number from 1 to 10",
-  );
   const sizes = resolveTemplate(broker)
     .ofType("AWS::Lambda::EventSourceMapping")
     .filter(({ logicalId }) => logicalId.startsWith("Consumer"))
