@@ -44,6 +44,7 @@ Examples:
   spanmq local
   spanmq local --gateway
   spanmq local --handler eu:queue://orders.new=billing.mjs
+  spanmq local --handler eu:subscription://billing:history=history.mjs
   spanmq local three-regions.jsonc --port 5100 --write-env .env.spanmq`;
 
 export function addLocalCommand(program: Command): void {

@@ -17,7 +17,10 @@ import { isFifo } from "../../core/destination/fifo.ts";
 export interface LocalHandler {
   /** The broker that owns the queue or topic. */
   readonly broker: string;
-  /** A queue or topic, such as `queue://orders.new`. The broker's stack declares it. */
+  /**
+   * A queue or topic, such as `queue://orders.new`, which the broker's stack then declares. A durable
+   * subscription from the broker's `consumers` is `subscription://clientID:subscriptionName`.
+   */
   readonly destination: string;
   /** The path of a file that this version of Node.js can import, from the working directory. */
   readonly module: string;
@@ -25,13 +28,17 @@ export interface LocalHandler {
   readonly export?: string;
   /** Also raises a queue's visibility timeout to six times this. @default 10 */
   readonly timeoutSeconds?: number;
-  /** For a queue: the maximum number of messages per invocation. @default 10, or 1 for FIFO */
+  /** Not for a topic: the maximum number of messages per invocation. @default 10, or 1 for FIFO */
   readonly batchSize?: number;
+  /** How long a batch is collected, up to 300. A `batchSize` above 10 needs it. @default 0 */
+  readonly maxBatchingWindowSeconds?: number;
   /** Whether Lambda stops the function after 16 invocations in one chain. @default "Terminate" */
   readonly recursiveLoop?: "Allow" | "Terminate";
   /** Variables in addition to those of this process and the local network. */
   readonly environment?: Readonly<Record<string, string>>;
 }
+
+const subscriptionScheme = "subscription://";
 
 const handlerSchema = z.strictObject({
   broker: z.string(),
@@ -39,13 +46,14 @@ const handlerSchema = z.strictObject({
   module: z.string().min(1),
   export: z.string().min(1).default("handler"),
   timeoutSeconds: z.int().min(1).max(900).default(10),
-  batchSize: z.int().min(1).max(10).optional(),
+  batchSize: z.int().min(1).optional(),
+  maxBatchingWindowSeconds: z.int().min(0).optional(),
   recursiveLoop: z.enum(["Allow", "Terminate"]).default("Terminate"),
   environment: z.record(z.string(), z.string()).default({}),
 });
 
 export interface CheckedHandler extends Omit<z.output<typeof handlerSchema>, "destination"> {
-  readonly destination: Destination;
+  readonly destination: Destination | { readonly kind: "subscription"; readonly name: string };
   readonly region: string;
   /** Names the handler in errors and output. */
   readonly label: string;
@@ -58,7 +66,7 @@ export class HandlerError extends Error {
   override readonly name = "HandlerError";
 }
 
-/** Finds every mistake that can be found without loading the modules. */
+/** Finds the mistakes that show without building the stacks or loading the modules. */
 export function checkHandlers(
   handlers: readonly LocalHandler[],
   network: Network,
@@ -77,7 +85,7 @@ export function checkHandlers(
         `handler ${label}: there is no broker ${handler.broker}: use one of ${known}`,
       );
     }
-    const problem = findDestinationProblem(text, handler.batchSize) ?? findFileProblem(module);
+    const problem = findDestinationProblem(text, handler) ?? findFileProblem(module);
     if (problem) throw new HandlerError(`handler ${label}: ${problem}`);
     const functionName = `local-handler-${index + 1}`;
     return {
@@ -86,21 +94,27 @@ export function checkHandlers(
       label,
       functionName,
       region: broker.region,
-      destination: toDestination(text),
+      destination: text.startsWith(subscriptionScheme)
+        ? { kind: "subscription", name: text.slice(subscriptionScheme.length) }
+        : toDestination(text),
     };
   });
 }
 
-function findDestinationProblem(text: string, batchSize: number | undefined): string | undefined {
+function findDestinationProblem(
+  text: string,
+  { batchSize, maxBatchingWindowSeconds }: z.output<typeof handlerSchema>,
+): string | undefined {
+  if (text.startsWith(subscriptionScheme)) return undefined;
   const kind = text.startsWith("topic://") ? "topic" : "queue";
   const { error } = destinationSchema(createDeclarationValidator(kind)).safeParse(text);
   if (error) return `the destination ${error.issues[0]?.message}`;
   if (kind === "queue") return undefined;
   if (isFifo(toDestination(text)))
-    return "SNS cannot invoke a function for a FIFO topic: use a FIFO queue";
-  return batchSize === undefined
+    return `SNS cannot invoke a function for a FIFO topic: use ${subscriptionScheme}CLIENT_ID:NAME`;
+  return batchSize === undefined && maxBatchingWindowSeconds === undefined
     ? undefined
-    : "SNS delivers one message at a time: remove batchSize";
+    : "SNS delivers one message at a time: remove batchSize and maxBatchingWindowSeconds";
 }
 
 function findFileProblem(path: string): string | undefined {

@@ -6,14 +6,15 @@ import {
   Runtime,
 } from "aws-cdk-lib/aws-lambda";
 import type { BrokerStack } from "../../infra/stack/broker-stack.ts";
-import type { CheckedHandler } from "./options.ts";
+import { type CheckedHandler, HandlerError } from "./options.ts";
 
 /**
  * Adds a function for each of a broker's handlers to its stack. `addConsumer` then gives it the
  * event source, environment and queue settings that it would have on AWS.
  */
 export function addHandlers(stack: BrokerStack, handlers: readonly CheckedHandler[]): void {
-  for (const { broker, destination, functionName, timeoutSeconds, batchSize } of handlers) {
+  for (const handler of handlers) {
+    const { broker, label, functionName, timeoutSeconds } = handler;
     if (broker !== stack.broker) continue;
     const fn = new LambdaFunction(stack, functionName, {
       functionName,
@@ -23,7 +24,24 @@ export function addHandlers(stack: BrokerStack, handlers: readonly CheckedHandle
       timeout: Duration.seconds(timeoutSeconds),
     });
     (fn.node.defaultChild as CfnFunction).addMetadata("spanmq:entry", functionName);
-    if (destination.kind === "topic") stack.topic(destination.name).addConsumer(fn);
-    else stack.queue(destination.name).addConsumer(fn, batchSize ? { batchSize } : {});
+    try {
+      addConsumer(stack, fn, handler);
+    } catch (cause) {
+      throw new HandlerError(`handler ${label}: ${(cause as Error).message}`, { cause });
+    }
   }
+}
+
+function addConsumer(
+  stack: BrokerStack,
+  fn: LambdaFunction,
+  { destination: { kind, name }, batchSize, maxBatchingWindowSeconds = 0 }: CheckedHandler,
+): void {
+  const options = {
+    ...(batchSize && { batchSize }),
+    maxBatchingWindow: Duration.seconds(maxBatchingWindowSeconds),
+  };
+  if (kind === "topic") stack.topic(name).addConsumer(fn);
+  else if (kind === "queue") stack.queue(name).addConsumer(fn, options);
+  else stack.durableSubscription(name).addConsumer(fn, options);
 }

@@ -28,6 +28,16 @@ test.for([
   expect(() => checkHandlers([{ ...valid, ...change }], network)).toThrow(says);
 });
 
+test.for([
+  [{ destination: "subscription://app:audit" }, "declares no durable subscription app:audit"],
+  [{ batchSize: 11 }, "needs a maxBatchingWindow"],
+] as const)("rejects %j, as addConsumer does", ([change, says]) => {
+  const handlers = checkHandlers([{ ...valid, ...change }], network);
+  expect(() => synthesise(network, {}, 1, handlers)).toThrow(
+    expect.objectContaining({ name: "HandlerError", message: expect.stringContaining(says) }),
+  );
+});
+
 test("rejects a handler outside its queue's home", () => {
   const destination = "orders.fifo";
   const broker = { queues: [destination], destinationPolicies: [{ destination, home: "eu" }] };
@@ -72,6 +82,7 @@ test("keeps the worker's source out of a handler's stack trace", async () => {
 test.for([
   ["jobs=a.mjs", { destination: "jobs", module: "a.mjs" }],
   ["topic://news=C:\\a=b.mjs", { destination: "topic://news", module: "C:\\a=b.mjs" }],
+  ["subscription://a:b=c.ts", { destination: "subscription://a:b", module: "c.ts" }],
   ["eu:queue://a=b.ts#c", { broker: "eu", destination: "queue://a", module: "b.ts", export: "c" }],
 ] as const)("reads --handler %s", ([text, expected]) => {
   expect(parseHandlerFlag(text)).toEqual([expected]);
