@@ -31,7 +31,10 @@ export async function resolveAwsSetup({
   const setup = { ...readAwsSetup({ ...env, AWS_REGION }), createPool: () => pools.createPool() };
   if (credentials) return { ...setup, credentials };
   if (setup.credentials && !profileOverridesKeys(env, profile)) return setup;
-  return { ...setup, credentials: createCredentialChain(source, profile, pools.createPool()) };
+  return {
+    ...setup,
+    credentials: createCredentialChain(source, profile, pools.createPool(), setup),
+  };
 }
 
 /**

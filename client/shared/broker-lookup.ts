@@ -4,9 +4,11 @@ import { createDynamoClients } from "../../aws/shared/clients.ts";
 import type { AwsSetup } from "../../aws/shared/setup.ts";
 import { readBrokerRecord } from "../../core/broker/state/rows.ts";
 import { stackName, toPhysicalName } from "../../core/destination/physical-name.ts";
+import { describeFailure } from "../../core/error-text.ts";
 import { brokerId } from "../../core/ids.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
 import type { StateStore } from "../../core/ports/state.ts";
+import { isOutage } from "../failover/errors.ts";
 import { resolveAwsSetup } from "./aws-config.ts";
 import { SpanMqError } from "./errors.ts";
 import type { BrokerOptions } from "./options.ts";
@@ -38,10 +40,31 @@ export async function findBroker(
   });
   const stored = await readBrokerRecord(stateStore).catch((error: Error) => {
     const isTableMissing = (error.cause as Error | undefined)?.name === "ResourceNotFoundException";
-    throw isTableMissing ? notFoundError(options, setup.region, error) : error;
+    if (isTableMissing) throw notFoundError(options, setup.region, error);
+    throw isServiceFailure(error) ? unavailableError(options, setup.region, error) : error;
   });
   if (!stored) throw notFoundError(options, setup.region);
   return { ...stored, setup, stateStore };
+}
+
+/** Node's network errors, such as ENOTFOUND, are left out, because programs test their `code`. */
+function isServiceFailure(error: NodeJS.ErrnoException): boolean {
+  if (error.name === "AwsSetupError") return false;
+  if (error.code !== undefined) return error.code === "ETIMEDOUT" && error.syscall === undefined;
+  return isOutage(error) || /Throttl|ThroughputExceeded|RequestLimitExceeded/.test(error.name);
+}
+
+/** Keeps the SDK error's name and fields, by which programs and the SDK's classes recognise it. */
+function unavailableError({ broker }: BrokerOptions, region: string, cause: Error): SpanMqError {
+  const message =
+    `could not read the state table of broker ${broker} in ${region}, so try again or use ` +
+    `another broker: ${describeFailure(cause)}`;
+  const code = "STORE_UNAVAILABLE";
+  return Object.assign(new SpanMqError(message, { cause }), cause, {
+    name: cause.name,
+    message,
+    code,
+  });
 }
 
 function notFoundError(

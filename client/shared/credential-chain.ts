@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { defaultProvider } from "@aws-sdk/credential-provider-node";
+import { type DefaultProviderInit, defaultProvider } from "@aws-sdk/credential-provider-node";
 import { parseKnownFiles, type SourceProfileInit } from "@smithy/core/config";
 import { type ConnectionPool, toRequestHandler } from "../../aws/shared/connection-pool.ts";
-import type { AwsCredentials } from "../../aws/shared/setup.ts";
+import type { AwsCredentials, AwsSetup } from "../../aws/shared/setup.ts";
 
 export type Profile = Readonly<Record<string, string | undefined>>;
 
@@ -21,10 +21,26 @@ export function createCredentialChain(
   source: SourceProfileInit,
   initial: Profile,
   pool: ConnectionPool,
+  { region, endpoints }: AwsSetup,
 ): AwsCredentials {
   const clientConfig = { requestHandler: toRequestHandler(pool, requestTimeoutMs) };
-  const options = { ...source, ignoreCache: true, clientConfig };
   let profile = initial;
+  const options: DefaultProviderInit = {
+    ...source,
+    ignoreCache: true,
+    clientConfig,
+    // The SDK would call only the profile's region, which may be the one that has failed. A region
+    // in `clientConfig` would also override `sso_region`.
+    async roleAssumer(credentials, input) {
+      const { assumeRole } = await import("./role-assumer.ts");
+      const config = {
+        ...clientConfig,
+        credentials,
+        ...(endpoints.sts && { endpoint: endpoints.sts }),
+      };
+      return assumeRole(config, { preferred: region, fallback: profile.region }, input);
+    },
+  };
   let chain = defaultProvider(options);
   let readAt = performance.now();
   let reading: Promise<void> | undefined;
