@@ -63,6 +63,7 @@ export function createFailoverConnection(
   }
 
   function handleMove(move: BrokerMove): void {
+    producer.followActiveBroker();
     void notifyMove(move);
     for (const report of describeStrandedTemporaries(selection, move)) onProblem(report);
     consumers.followActiveBroker();

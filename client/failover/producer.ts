@@ -9,7 +9,7 @@ import {
 } from "../producer/message.ts";
 import type { Submission } from "../producer/producer.ts";
 import type { ReplyToProvider } from "../request/requester.ts";
-import { startLinger } from "../shared/linger.ts";
+import { type Linger, startLinger, withdrawn } from "../shared/linger.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { createSharedController } from "../shared/waiting.ts";
 import { FailoverError, isOutage } from "./errors.ts";
@@ -22,10 +22,10 @@ export class FailoverProducer {
   readonly #selection: BrokerSelection;
   readonly #resendInDoubt: boolean | undefined;
   readonly #lingerMs: number | undefined;
-  readonly #flush = createSharedController();
   readonly #onProblem: (problem: Error) => void;
   readonly #fifoSends = new TaskSet();
   readonly #lastBrokerByFifoDestination = new Map<string, string>();
+  #flush = createSharedController();
 
   constructor(
     selection: BrokerSelection,
@@ -64,7 +64,7 @@ export class FailoverProducer {
           name,
           bodyCopy,
           { ...optionsCopy, ...(replyTo && { replyTo }) },
-          linger,
+          this.#lingerAt(session, linger?.endsAt),
         ),
       );
     const submission = isFifoDestination(destination)
@@ -80,6 +80,23 @@ export class FailoverProducer {
   /** Sends the lingering messages now, and later ones without a wait. */
   stopLingering(): void {
     this.#flush.abort();
+  }
+
+  /** Takes the lingering messages back from the previous broker. */
+  followActiveBroker(): void {
+    if (this.#flush.signal.aborted) return;
+    this.#flush.abort();
+    this.#flush = createSharedController();
+  }
+
+  /** A move withdraws the message, unless a call has carried it, as in a failed direct send. */
+  #lingerAt(session: BrokerSession, endsAt = 0): Linger {
+    let isSent = false;
+    const maySend = (): boolean => {
+      isSent ||= session === this.#selection.active;
+      return isSent;
+    };
+    return { endsAt, flush: this.#flush.signal, maySend };
   }
 
   /** Every outage leaves a send in doubt, because the SDK reports only its last attempt. */
@@ -103,9 +120,14 @@ export class FailoverProducer {
         throw error;
       }
     };
+    const canResend = this.#resendInDoubt ?? !isFifoDestination(destination);
+    const submit = (): Promise<Submission> =>
+      this.#selection.call(attempt, canResend).catch((error: unknown) => {
+        if (error !== withdrawn) throw error;
+        return submit();
+      });
     try {
-      const canResend = this.#resendInDoubt ?? !isFifoDestination(destination);
-      const submission = await this.#selection.call(attempt, canResend);
+      const submission = await submit();
       for (const broker of brokersInDoubt)
         this.#onProblem(resentError(broker, key, submission.messageId));
       return submission;

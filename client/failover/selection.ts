@@ -9,6 +9,8 @@ import type { BrokerSession } from "./session.ts";
 
 const defaultHealthCheckIntervalMs = 30_000;
 const defaultFailbackDelayMs = 60_000;
+/** The delay grows no further, and a failback that lasts this long resets it. */
+const maxFailbackDelayMs = 30 * 60_000;
 
 interface Choice {
   readonly candidate: Candidate;
@@ -48,6 +50,10 @@ export class BrokerSelection {
   readonly #intervalMs: number;
   /** Keeps a connection from cycling through brokers that pass health checks but fail sends. */
   readonly #excludedUntil = new Map<Candidate, number>();
+  /** The delay of each broker that failed again soon after a failback. */
+  readonly #grownDelaysMs = new Map<Candidate, number>();
+  /** Set if the last move was a failback. */
+  #failedBackAt: number | undefined;
   #active: Choice;
   #listener: SelectionListener | undefined;
   #runningFailover: Promise<void> | undefined;
@@ -140,16 +146,29 @@ export class BrokerSelection {
     );
     if (!choice) return;
     this.#excludedUntil.set(failed, Date.now() + this.#intervalMs);
+    this.#adjustFailbackDelay(failed);
     this.#move(choice, "failover");
   }
 
-  async #tryFailback(candidate: Candidate): Promise<void> {
+  /** A health check tests neither SNS nor S3, so only a failback shows whether they work again. */
+  #adjustFailbackDelay(failed: Candidate): void {
+    const lastedMs = Date.now() - (this.#failedBackAt ?? Number.NEGATIVE_INFINITY);
+    const doubledMs = 2 * Math.max(this.#getFailbackDelayMs(failed), this.#intervalMs);
+    if (lastedMs >= maxFailbackDelayMs) this.#grownDelaysMs.delete(failed);
+    else this.#grownDelaysMs.set(failed, Math.min(doubledMs, maxFailbackDelayMs));
+  }
+
+  #getFailbackDelayMs(candidate: Candidate): number {
     const { failbackDelayMs = defaultFailbackDelayMs } = this.#options;
+    return Math.max(failbackDelayMs, this.#grownDelaysMs.get(candidate) ?? 0);
+  }
+
+  async #tryFailback(candidate: Candidate): Promise<void> {
     const session = await candidate.check();
     if (!session || this.#runningFailover || !this.#isPreferred(candidate)) return;
     if (this.#findSuccessor(session)) return;
     const { healthySince = Number.POSITIVE_INFINITY } = candidate;
-    if (Date.now() - healthySince >= failbackDelayMs)
+    if (Date.now() - healthySince >= this.#getFailbackDelayMs(candidate))
       this.#move({ candidate, session }, "failback");
   }
 
@@ -160,6 +179,7 @@ export class BrokerSelection {
   #move(choice: Choice, reason: BrokerMove["reason"]): void {
     const from = this.active.broker;
     this.#active = choice;
+    this.#failedBackAt = reason === "failback" ? Date.now() : undefined;
     this.#listener?.onMove({ from, to: choice.session.broker, reason });
   }
 }

@@ -13,7 +13,7 @@ import { isScheduled } from "../../core/message/schedule.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import type { StateStore } from "../../core/ports/state.ts";
 import { SpanMqError } from "../shared/errors.ts";
-import type { Linger } from "../shared/linger.ts";
+import { type Linger, withdrawn } from "../shared/linger.ts";
 import { trackDirectRoute } from "./direct-routes.ts";
 import { createFailFastSender, type QueueSender } from "./senders.ts";
 
@@ -114,7 +114,7 @@ function createTarget(
       if (used === sender) retryAt = undefined;
       return true;
     } catch (cause) {
-      if (cause === routeEnded || used !== sender) return false;
+      if (cause === routeEnded || cause === withdrawn || used !== sender) return false;
       if (retryAt === undefined) onProblem(directSendError(broker, queue, cause));
       sender = undefined;
       retryAt = Date.now() + retryIntervalMs;

@@ -1,6 +1,6 @@
 import pLimit from "p-limit";
 import { maxBatchEntries } from "../../aws/shared/batches.ts";
-import { type Linger, LingerTimer } from "./linger.ts";
+import { type Linger, LingerTimer, withdrawn } from "./linger.ts";
 
 const maxConcurrentBatches = 32;
 /** Fits a topic's size limit, and an SQS request even if JSON escaping expands every byte. */
@@ -9,12 +9,19 @@ const maxBatchBytes = 240 * 1_024;
 /** Sends a batch and returns one result per entry, in the same order. */
 type SendBatch<E, R> = (entries: readonly E[]) => Promise<readonly PromiseSettledResult<R>[]>;
 
+interface Waiting<E, R> {
+  readonly entry: E;
+  readonly linger: Linger | undefined;
+  result?: PromiseSettledResult<R> | undefined;
+}
+
 interface Batch<E, R> {
-  readonly entries: E[];
+  readonly entries: Waiting<E, R>[];
   readonly key: string | undefined;
   bytes: number;
   readonly timer: LingerTimer | undefined;
-  readonly results: Promise<readonly PromiseSettledResult<R>[]>;
+  /** Resolves when each entry has its result. */
+  readonly settled: Promise<void>;
 }
 
 /**
@@ -38,30 +45,50 @@ export function createBatcher<E, R>(
       open.bytes + bytes > maxBatchBytes
     ) {
       open?.timer?.end();
-      open = scheduleBatch(key, linger && new LingerTimer(linger.flush));
+      open = scheduleBatch(key, linger?.endsAt ? new LingerTimer(linger.flush) : undefined);
     }
-    const index = open.entries.push(entry) - 1;
+    const waiting: Waiting<E, R> = { entry, linger };
+    open.entries.push(waiting);
     open.bytes += bytes;
     const hasRoom = open.entries.length < maxBatchEntries && open.bytes < maxBatchBytes;
     if (linger && hasRoom) open.timer?.endBy(linger.endsAt);
     else open.timer?.end();
-    const result = (await open.results)[index];
+    await open.settled;
+    const { result } = waiting;
     if (result?.status !== "fulfilled") throw result?.reason;
     return result.value;
   }
 
   function scheduleBatch(key: string | undefined, timer: LingerTimer | undefined): Batch<E, R> {
-    const entries: E[] = [];
-    function send(): ReturnType<SendBatch<E, R>> {
+    const entries: Waiting<E, R>[] = [];
+    function send(): Promise<void> {
       if (open?.entries === entries) open = undefined;
-      return sendBatch(entries);
+      return sendWaiting(sendBatch, entries);
     }
     // p-limit never starts a task synchronously, so the caller can still add to `entries`.
-    const results = timer ? timer.ended.then(() => limit(send)) : limit(send);
-    return { entries, key, bytes: 0, timer, results };
+    const settled = timer ? timer.ended.then(() => limit(send)) : limit(send);
+    return { entries, key, bytes: 0, timer, settled };
   }
 
   return add;
+}
+
+async function sendWaiting<E, R>(
+  sendBatch: SendBatch<E, R>,
+  entries: readonly Waiting<E, R>[],
+): Promise<void> {
+  const sent: Waiting<E, R>[] = [];
+  for (const waiting of entries) {
+    if (waiting.linger?.maySend?.() ?? true) sent.push(waiting);
+    else waiting.result = { status: "rejected", reason: withdrawn };
+  }
+  if (sent.length === 0) return;
+  try {
+    const results = await sendBatch(sent.map(({ entry }) => entry));
+    for (const [index, waiting] of sent.entries()) waiting.result = results[index];
+  } catch (reason) {
+    for (const waiting of sent) waiting.result = { status: "rejected", reason };
+  }
 }
 
 /** Gives each entry its index as the `Id` that SQS and SNS batch calls require. */

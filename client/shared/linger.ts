@@ -10,11 +10,16 @@ export const maxLingerMs = 10_000;
  * waited for its FIFO group, or when it falls back to another queue or broker.
  */
 export interface Linger {
-  /** A value of `performance.now()`. */
+  /** A value of `performance.now()`, or 0 if the message does not wait. */
   readonly endsAt: number;
-  /** Aborts when the connection starts to close. */
+  /** Aborts when the connection starts to close, or moves to another broker. */
   readonly flush: AbortSignal;
+  /** Asked just before each call with the message. If false, it rejects with `withdrawn`. */
+  readonly maySend?: () => boolean;
 }
+
+/** No call has carried the message, so another broker can take it without a duplicate. */
+export const withdrawn = new Error("the connection moved while the message waited for its call");
 
 /** A message uses at most a tenth of its time to live, so that it does not leave expired. */
 export function startLinger(

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { toTransportRecord } from "../../../aws/shared/codec.ts";
+import { sleep } from "../../../client/shared/waiting.ts";
 import { readHeader } from "../../support/header.ts";
-import { FakeBroker, useFakeClock } from "../fake-broker.ts";
+import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
 import { errors } from "../producer/direct-network.ts";
 import { createRegions, serverError, settle } from "./fake-regions.ts";
 
@@ -119,5 +120,59 @@ describe("a direct send whose response is lost", () => {
     expect(listReports("SEND_IN_DOUBT")).toMatchObject([
       { broker: "a", messageId: id, message: expect.stringContaining("another id") },
     ]);
+  });
+});
+
+test("doubles the failback delay while only SNS fails, and resets it later", async () => {
+  const { a, b, connect } = createRegions();
+  const movedAt: number[] = [];
+  const connection = await connect({ onMove: () => movedAt.push(Date.now() / 1_000) });
+  const failSns = (action: string) => action === "Publish" && Promise.reject(serverError);
+  a.beforeCall = failSns;
+  for (const body of numbered(240)) {
+    await connection.publish("t", body);
+    await advance(5_000);
+  }
+  a.beforeCall = () => {};
+  await advance(3_000_000);
+  expect(movedAt).toEqual([0, 90, 90, 240, 240, 510, 510, 1_020, 1_020, 2_010]);
+  expect(b.sentBodies).toEqual(numbered(240));
+
+  a.beforeCall = failSns;
+  await connection.publish("t", "next outage");
+  await advance(90_000);
+  expect(movedAt.slice(10)).toEqual([4_200, 4_290]);
+});
+
+describe("a message that still waits in the client at a move", () => {
+  test.for([
+    ["send", "a.fifo"],
+    ["publish", "a.fifo"],
+    ["send", "standard"],
+    ["send", "jobs"],
+  ] as const)("is not in doubt after a lingering %s to %s", async ([method, name]) => {
+    const { a, b, connect, problems } = createRegions();
+    a.directTarget = a;
+    const connection = await connect({ lingerMs: 10_000 });
+    await advance(25_000);
+    const sends = Promise.all(numbered(3).map((body) => connection[method](name, body)));
+    await advance(1_000);
+    a.isDown = true;
+    await settle(sends);
+    expect([a.calls, b.sentBodies]).toEqual([[], numbered(3)]);
+    expect(problems).toMatchObject([{ code: "BROKER_UNAVAILABLE" }]);
+  });
+
+  test("is not in doubt after it has queued behind calls that hang", async () => {
+    const { a, b, connect } = createRegions();
+    const connection = await connect();
+    await advance(25_000);
+    a.beforeCall = async (action) => {
+      if (action !== "Announce") await sleep(15_000);
+      throw serverError;
+    };
+    const sends = numbered(330).map((body) => connection.send("a.fifo", body, { groupId: body }));
+    await settle(Promise.allSettled(sends));
+    expect(b.sentBodies).toEqual(numbered(330).slice(320));
   });
 });
