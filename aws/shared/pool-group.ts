@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import type { Agent, AgentOptions } from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
@@ -32,7 +33,13 @@ export async function openWithPools<T>(open: (pools: PoolGroup) => Promise<T>): 
 export class PoolGroup {
   /** Holds sockets and not pools, so that a short-lived SDK client can be garbage collected. */
   readonly #agentsBySocket = new Map<Socket, Agent>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
+  /** Aborts when the owner has closed, which ends its background calls. */
+  readonly closed: AbortSignal = this.#closing.signal;
+
+  constructor() {
+    setMaxListeners(0, this.closed);
+  }
 
   /** Creates a pool that uses a proxy if Node's global agent does. */
   createPool(): ConnectionPool {
@@ -45,13 +52,13 @@ export class PoolGroup {
 
   /** Closes the idle sockets now, and every other when its call ends. No call fails as a result. */
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
     for (const agent of new Set(this.#agentsBySocket.values()))
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
   }
 
   #handleFreeSocket(socket: Socket, agent: Agent): void {
-    if (this.#isClosed) socket.destroy();
+    if (this.closed.aborted) socket.destroy();
     if (socket.destroyed || this.#agentsBySocket.has(socket)) return;
     this.#agentsBySocket.set(socket, agent);
     socket.once("close", () => this.#agentsBySocket.delete(socket));

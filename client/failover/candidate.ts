@@ -1,6 +1,8 @@
+import { withResolvers } from "../../core/with-resolvers.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
-import { onAbort, sleep } from "../shared/waiting.ts";
+import { PauseDetector, withCallDeadline } from "../shared/pauses.ts";
+import { onAbort } from "../shared/waiting.ts";
 import { FailoverError } from "./errors.ts";
 import { BrokerSession } from "./session.ts";
 
@@ -59,11 +61,12 @@ export class Candidate {
     );
   }
 
-  /** A healthy broker gets a second attempt, because a paused process also causes a timeout. */
+  /** A broker gets a second attempt if it was healthy, or if a pause may have broken the first. */
   async #runCheck(): Promise<BrokerSession | undefined> {
+    const pauses = new PauseDetector();
     try {
       await this.#attemptCheck().catch((error: unknown) => {
-        if (this.healthySince === undefined) throw error;
+        if (this.healthySince === undefined && !pauses.takePause()) throw error;
         return this.#attemptCheck();
       });
       this.failure = undefined;
@@ -72,6 +75,8 @@ export class Candidate {
     } catch (cause) {
       this.recordFailure(cause);
       return undefined;
+    } finally {
+      pauses.stop();
     }
   }
 
@@ -79,22 +84,17 @@ export class Candidate {
     const { healthCheckTimeoutMs, stopped } = this.#options;
     stopped.throwIfAborted();
     const attempt = new AbortController();
-    const removeListener = onAbort(stopped, () => attempt.abort());
+    const stop = withResolvers<never>();
+    const removeListener = onAbort(stopped, () => stop.reject(stopped.reason));
     try {
-      await Promise.race([
-        this.open().then((session) => session.checkHealth(attempt.signal)),
-        rejectAfter(healthCheckTimeoutMs, attempt.signal),
-      ]);
+      const check = this.open().then((session) => session.checkHealth(attempt.signal));
+      const answered = Promise.race([check, stop.promise]).then(() => true);
+      if (await withCallDeadline(answered, healthCheckTimeoutMs, false)) return;
+      const text = `no answer to a health check within ${healthCheckTimeoutMs / 1_000} s`;
+      throw new SpanMqError(text, { code: "TIMEOUT" });
     } finally {
       attempt.abort();
       removeListener();
     }
   }
-}
-
-async function rejectAfter(timeoutMs: number, signal: AbortSignal): Promise<never> {
-  await sleep(timeoutMs, signal);
-  throw new SpanMqError(`no answer to a health check within ${timeoutMs / 1_000} s`, {
-    code: "TIMEOUT",
-  });
 }

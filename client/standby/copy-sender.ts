@@ -6,21 +6,14 @@ import type { BrokerId } from "../../core/ids.ts";
 import { readPointer } from "../../core/message/pointer.ts";
 import type { BodyStore } from "../../core/ports/bodies.ts";
 import type { JournalSender } from "../../core/ports/journal.ts";
-import {
-  type AcceptedMessage,
-  buildSyncCopies,
-  type SyncCopy,
-} from "../../core/standby/client/copies.ts";
+import { type AcceptedMessage, buildSyncCopies } from "../../core/standby/client/copies.ts";
 import { sendEntries } from "../../core/standby/client/journal.ts";
 import type { JournalEntry } from "../../core/standby/entries.ts";
 import { SpanMqError } from "../shared/errors.ts";
-import { withDeadline } from "../shared/waiting.ts";
 import { type BrokerWatch, maxConfigAgeMs } from "./broker-watch.ts";
+import { HangBreaker } from "./hang-breaker.ts";
 
-const copyTimeoutMs = 5_000;
-const bodyCopyTimeoutMs = 60_000;
-/** For this long after a failure, a send whose policy says to continue does not wait. */
-const failureMemoryMs = 10_000;
+const timeoutsMs = { journal: 5_000, bucket: 60_000 };
 
 /** The broker has accepted a message, but its standby may have no copy. Do not send it again. */
 export class UnprotectedError extends SpanMqError {
@@ -44,18 +37,21 @@ export class CopySender {
   readonly #bodies: BodyStore;
   readonly #onProblem: (problem: Error) => void;
   readonly #openBatches = new Map<BrokerId, Batch>();
-  readonly #lastFailures = new Map<BrokerId, { readonly why: string; readonly at: number }>();
+  readonly #breakers = new Map<string, HangBreaker>();
+  readonly #disconnected: AbortSignal | undefined;
 
   constructor(
     watch: BrokerWatch,
     journal: JournalSender,
     bodies: BodyStore,
     onProblem: (problem: Error) => void,
+    disconnected?: AbortSignal,
   ) {
     this.#watch = watch;
     this.#journal = journal;
     this.#bodies = bodies;
     this.#onProblem = onProblem;
+    this.#disconnected = disconnected;
   }
 
   /**
@@ -66,11 +62,10 @@ export class CopySender {
   async protect(accepted: AcceptedMessage, mayContinue = false): Promise<void> {
     await this.#watch.refresh(maxConfigAgeMs);
     const { config } = this.#watch.latest;
-    const sends = buildSyncCopies(config, accepted, sha256).map(async ({ policy: given, copy }) => {
-      const policy: SyncCopy["policy"] = mayContinue ? { ...given, onFailure: "continue" } : given;
+    const sends = buildSyncCopies(config, accepted, sha256).map(async ({ policy, copy }) => {
       const pointer = readPointer(copy.message);
-      const bodyFailure = pointer && (await this.#copyBody(policy, pointer.key));
-      const why = bodyFailure ?? (await this.#sendCopy({ policy, copy }));
+      const bodyFailure = pointer && (await this.#copyBody(policy.broker, pointer.key));
+      const why = bodyFailure ?? (await this.#sendCopy(policy.broker, copy));
       if (why === undefined) return;
       const error = new UnprotectedError(
         `message ${accepted.id} of ${toDestinationKey(copy.message.destination)} is accepted, ` +
@@ -78,42 +73,33 @@ export class CopySender {
           `Do not send it again: broker ${config.broker} delivers it and retries the copy`,
         accepted.id,
       );
-      if (policy.onFailure === "fail") throw error;
+      if (policy.onFailure === "fail" && !mayContinue) throw error;
       this.#onProblem(error);
     });
     await Promise.all(sends);
   }
 
   /** Has S3 copy a large message's body to the standby. Returns the reason for a failure. */
-  async #copyBody(policy: SyncCopy["policy"], key: string): Promise<string | undefined> {
-    const { broker: standby } = policy;
-    const earlier = this.#findRecentFailure(policy);
-    if (earlier !== undefined) return earlier;
+  async #copyBody(standby: BrokerId, key: string): Promise<string | undefined> {
     const { config } = this.#watch.latest;
     const from = { bucket: getBodyBucket(config, config.broker, sha256), key };
     const to = { bucket: getBodyBucket(config, standby, sha256), key };
-    const failure = this.#bodies.copy(from, to).then(
-      (isCopied) => (isCopied ? undefined : "its body is missing"),
-      (error: unknown) => `copying its body failed with ${describeError(error)}`,
+    const why = await this.#getBreaker(standby, "bucket").call(
+      () =>
+        this.#bodies
+          .copy(from, to)
+          .then((isCopied) => (isCopied ? undefined : "it is missing"), describeError),
+      // Even a denial shows that S3 answers again.
+      () => this.#bodies.readWriteTime(to).then(() => undefined, describeError),
     );
-    const timedOut = `its body was not copied within ${bodyCopyTimeoutMs / 1_000} s`;
-    const why = await withDeadline(failure, bodyCopyTimeoutMs, timedOut);
-    if (why !== undefined) this.#lastFailures.set(standby, { why, at: Date.now() });
-    return why;
+    return why === undefined ? undefined : `copying its body failed: ${why}`;
   }
 
-  /** Returns why a send need not wait for its standby, if its policy says to continue. */
-  #findRecentFailure({ broker, onFailure }: SyncCopy["policy"]): string | undefined {
-    const earlier = this.#lastFailures.get(broker);
-    const isRecent = earlier !== undefined && Date.now() - earlier.at < failureMemoryMs;
-    return onFailure === "continue" && isRecent ? earlier.why : undefined;
-  }
-
-  /** Returns the reason for a failure. A copy that nobody waits for still tests the standby. */
-  async #sendCopy({ policy, copy }: SyncCopy): Promise<string | undefined> {
-    const batch = this.#openBatches.get(policy.broker) ?? this.#openBatch(policy.broker);
+  /** Returns the reason for a failure. */
+  async #sendCopy(standby: BrokerId, copy: JournalEntry): Promise<string | undefined> {
+    const batch = this.#openBatches.get(standby) ?? this.#openBatch(standby);
     batch.entries.push(copy);
-    return this.#findRecentFailure(policy) ?? (await batch.failures).get(copy);
+    return (await batch.failures).get(copy);
   }
 
   #openBatch(standby: BrokerId): Batch {
@@ -128,17 +114,26 @@ export class CopySender {
 
   async #sendBatch(standby: BrokerId, entries: readonly JournalEntry[]): Batch["failures"] {
     const journal = { primary: this.#watch.latest.config.broker, standby };
-    const timedOut = `no answer within ${copyTimeoutMs / 1_000} s`;
-    // A repeated copy is harmless, so one failure gets a second attempt.
-    const attempts = sendEntries(this.#journal, journal, entries).then((failed) =>
-      failed.size === 0 ? failed : sendEntries(this.#journal, journal, [...failed.keys()]),
+    const send = (some: readonly JournalEntry[]) => sendEntries(this.#journal, journal, some);
+    let failures: ReadonlyMap<JournalEntry, string> | undefined;
+    // A repeated copy is harmless, so a failure gets a second attempt, and a copy serves as probe.
+    const why = await this.#getBreaker(standby, "journal").call(
+      async () => {
+        failures = await send(entries);
+        if (failures.size > 0) failures = await send([...failures.keys()]);
+        return [...failures.values()][0];
+      },
+      async () => [...(await send(entries.slice(0, 1))).values()][0],
     );
-    const failures =
-      (await withDeadline(attempts, copyTimeoutMs, undefined)) ??
-      new Map(entries.map((entry) => [entry, timedOut]));
-    const [why] = failures.values();
-    if (why === undefined) this.#lastFailures.delete(standby);
-    else this.#lastFailures.set(standby, { why, at: Date.now() });
-    return failures;
+    if (why === undefined) return new Map();
+    return failures ?? new Map(entries.map((entry) => [entry, why]));
+  }
+
+  #getBreaker(standby: BrokerId, service: keyof typeof timeoutsMs): HangBreaker {
+    const key = `${standby} ${service}`;
+    const breaker =
+      this.#breakers.get(key) ?? new HangBreaker(timeoutsMs[service], this.#disconnected);
+    this.#breakers.set(key, breaker);
+    return breaker;
   }
 }

@@ -25,6 +25,7 @@ export function createStandbyClient(
   sqs: JournalSenderOptions["sqs"],
   onProblem: (problem: Error) => void,
   bodies: BodyStore,
+  disconnected?: AbortSignal,
 ): StandbyClient | undefined {
   if (!broker.config.primaries?.length) return undefined;
   const watch = new BrokerWatch(broker, stateStore, onProblem);
@@ -37,7 +38,7 @@ export function createStandbyClient(
   const receiptJournal = createReceiptJournal(journal, sqs, () => watch.latest);
   return {
     watch,
-    copies: new CopySender(watch, journal, bodies, onProblem),
+    copies: new CopySender(watch, journal, bodies, onProblem, disconnected),
     receipts: new ReceiptSender(watch, receiptJournal, onProblem),
     fence: new Fence(watch, onProblem),
   };

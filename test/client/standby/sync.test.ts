@@ -1,7 +1,8 @@
-import { expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import { toTransportRecord } from "../../../aws/shared/codec.ts";
 import { UnprotectedError } from "../../../client/index.ts";
+import { HangBreaker } from "../../../client/standby/hang-breaker.ts";
 import { decodeIngress } from "../../../core/message/decode/decode.ts";
 import { getStayName } from "../../../core/standby/stay.ts";
 import { settle } from "../failover/fake-regions.ts";
@@ -132,4 +133,65 @@ test("notices within a minute that a deployment added or removed a standby", asy
   await advance(60_000);
   await connection.send("jobs", "m1");
   expect(standby.copies).toMatchObject([{ id: "id of m0" }]);
+});
+
+describe("a standby that hangs", () => {
+  async function connectAfterFailure(onFailure: "fail" | "continue" = "fail") {
+    const { broker, standby, connection } = connectProtected({
+      "queue://jobs": { ...sync, onFailure },
+    });
+    async function send() {
+      const startedAt = Date.now();
+      broker.problems.length = 0;
+      const sending = connection.send("jobs", "m").catch(broker.onProblem);
+      const waitedMs = await settle(sending.then(() => Date.now() - startedAt));
+      return { waitedMs, codes: broker.problemCodes };
+    }
+    standby.journal = "hanging";
+    standby.latencyMs = 100;
+    expect(await send()).toEqual({ waitedMs: 5_000, codes: ["UNPROTECTED"] });
+    return { standby, send };
+  }
+
+  test.for(["fail", "continue"] as const)("delays no later send with %s", async (onFailure) => {
+    const { standby, send } = await connectAfterFailure(onFailure);
+    for (const gapMs of [0, 15_000, 600_000]) {
+      await advance(gapMs);
+      expect(await send()).toEqual({ waitedMs: 0, codes: ["UNPROTECTED"] });
+    }
+    standby.journal = "up";
+    await advance(10_000);
+    expect(await send()).toEqual({ waitedMs: 100, codes: [] });
+    const { calls } = standby;
+    await advance(60_000);
+    expect(standby.calls).toBe(calls);
+  });
+
+  test("gets one second after each freeze, in which it may have recovered", async () => {
+    const { standby, send } = await connectAfterFailure();
+    vi.setSystemTime(Date.now() + 60_000);
+    expect(await send()).toEqual({ waitedMs: 1_000, codes: ["UNPROTECTED"] });
+    expect(await send()).toEqual({ waitedMs: 0, codes: ["UNPROTECTED"] });
+    standby.journal = "up";
+    vi.setSystemTime(Date.now() + 60_000);
+    expect(await send()).toEqual({ waitedMs: 100, codes: [] });
+  });
+
+  test("is no longer probed after the connection has closed", async () => {
+    const disconnect = new AbortController();
+    const hang = vi.fn(() => new Promise<undefined>(() => {}));
+    await settle(new HangBreaker(5_000, disconnect.signal).call(hang, hang));
+    await advance(3_000);
+    disconnect.abort();
+    await advance(60_000);
+    expect([hang.mock.calls.length, vi.getTimerCount()]).toEqual([2, 0]);
+  });
+});
+
+test("protects the next send after a copy that failed quickly", async () => {
+  const { standby, connection } = connectProtected({ "queue://jobs": sync });
+  standby.journal = "down";
+  await expect(connection.send("jobs", "m0")).rejects.toBeInstanceOf(UnprotectedError);
+  standby.journal = "up";
+  expect(await connection.send("jobs", "m1")).toBe("id of m1");
 });

@@ -1,0 +1,49 @@
+// Lambda freezes a process between invocations, and its overdue timers fire when it resumes. That
+// time says nothing about the service that the process was calling.
+
+import { sleep } from "./waiting.ts";
+
+const stepMs = 1_000;
+
+/** Like `withDeadline`, but each pause of the process uses at most one second of the timeout. */
+export async function withCallDeadline<T, F>(
+  call: Promise<T>,
+  timeoutMs: number,
+  fallback: F,
+): Promise<T | F> {
+  const finished = new AbortController();
+  async function expire(): Promise<F> {
+    for (let leftMs = timeoutMs; leftMs > 0 && !finished.signal.aborted; leftMs -= stepMs)
+      await sleep(Math.min(leftMs, stepMs), finished.signal);
+    return fallback;
+  }
+  try {
+    return await Promise.race([call, expire()]);
+  } finally {
+    finished.abort("finished");
+  }
+}
+
+/** Notices pauses of a second or more, until it is stopped. It does not keep the process alive. */
+export class PauseDetector {
+  readonly #timer = setInterval(() => this.#tick(), stepMs / 2).unref();
+  #tickedAt = Date.now();
+  #hasPaused = false;
+
+  /** Returns whether the process has paused since the previous call. */
+  takePause(): boolean {
+    this.#tick();
+    const hasPaused = this.#hasPaused;
+    this.#hasPaused = false;
+    return hasPaused;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  #tick(): void {
+    this.#hasPaused ||= Date.now() - this.#tickedAt >= stepMs;
+    this.#tickedAt = Date.now();
+  }
+}
