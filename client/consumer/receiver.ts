@@ -1,6 +1,8 @@
 import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import { isAccessDenied, isNotFoundError } from "../../aws/shared/errors.ts";
 import { receiveMessages } from "../../aws/sqs/messages.ts";
+import { changeVisibility } from "../../aws/sqs/visibility.ts";
+import { withResolvers } from "../../core/with-resolvers.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { createSharedController, onAbort, sleep } from "../shared/waiting.ts";
 
@@ -25,6 +27,8 @@ export interface ReceiverOptions {
   readonly isTagged?: boolean | undefined;
   /** Aborts when the consumer starts to close. */
   readonly signal: AbortSignal;
+  /** Aborts when no poll may keep the process alive any longer. @default signal */
+  readonly disconnected?: AbortSignal | undefined;
   readonly onProblem: (problem: Error) => void;
   /** Awaited after each poll that finds no queue. Never rejects. */
   readonly onNotFound?: () => Promise<void>;
@@ -38,8 +42,8 @@ export interface ReceiverOptions {
  * Returns a function that polls a queue once. After a failure it pauses and returns no messages.
  *
  * SQS keeps serving a poll that the client aborts, and hides any message it hands to that poll.
- * An active queue therefore gets brief polls, which shutdown lets finish. Only the long poll of
- * an idle queue is aborted.
+ * An active queue therefore gets brief polls, which shutdown lets finish. The long poll of an idle
+ * queue finishes in the background, and returns what it receives. Only a disconnect aborts it.
  *
  * @param hasPrefetched Whether shutdown would return messages, which an aborted poll would hide.
  */
@@ -51,17 +55,23 @@ export function createReceiver(
     options;
   // Shutdown gives all active polls the same deadline, and polls that share a signal cost less.
   const activePolls = createSharedController();
-  let lastActiveAt = Date.now();
+  let idleMs = 0;
   let needCheckedAt = 0;
   let deniedSince: number | undefined;
   let missing: { readonly since: number; isReported: boolean } | undefined;
 
   async function receive(maxMessages: number): Promise<Message[]> {
     try {
-      const messages = await requestMessages(maxMessages);
+      const startedAt = Date.now();
+      const isIdle = waitTimeSeconds === undefined && idleMs >= idleAfterMs;
+      const messages = await (isIdle
+        ? pollIdleQueue(maxMessages)
+        : requestMessages(maxMessages, waitTimeSeconds ?? activeWaitSeconds, activePolls));
       missing = undefined;
       deniedSince = undefined;
-      if (messages.length > 0 || hasPrefetched()) lastActiveAt = Date.now();
+      // The time that the process spent paused does not make a queue idle.
+      idleMs += Math.min(Date.now() - startedAt, activeWaitSeconds * 1_000);
+      if (messages.length > 0 || hasPrefetched()) idleMs = 0;
       return messages;
     } catch (error) {
       if (!signal.aborted) await backOff(error);
@@ -69,16 +79,32 @@ export function createReceiver(
     }
   }
 
-  async function requestMessages(maxMessages: number): Promise<Message[]> {
-    const isIdle = waitTimeSeconds === undefined && Date.now() - lastActiveAt >= idleAfterMs;
-    const waitSeconds = isIdle ? idleWaitSeconds : (waitTimeSeconds ?? activeWaitSeconds);
-    const request = isIdle ? new AbortController() : activePolls;
+  async function pollIdleQueue(maxMessages: number): Promise<Message[]> {
+    const request = new AbortController();
+    const stopped = withResolvers<undefined>();
+    const poll = requestMessages(maxMessages, idleWaitSeconds, request).finally(
+      onAbort(options.disconnected ?? signal, () => request.abort()),
+    );
+    const removeListener = onAbort(signal, () => stopped.resolve(undefined));
+    const messages = await Promise.race([poll, stopped.promise]).finally(removeListener);
+    // After a failure, the messages reappear when their visibility timeout ends.
+    if (!messages) poll.then(returnMessages).catch(() => {});
+    return messages ?? [];
+  }
+
+  function returnMessages(messages: readonly Message[]): Promise<void> {
+    const changes = messages.map(({ ReceiptHandle: receipt = "" }) => ({ receipt, seconds: 0 }));
+    return changeVisibility(receiveSqs, url, changes);
+  }
+
+  async function requestMessages(
+    maxMessages: number,
+    waitSeconds: number,
+    request: AbortController,
+  ): Promise<Message[]> {
     let abortTimer: NodeJS.Timeout | undefined;
     const removeListener = onAbort(signal, () => {
-      abortTimer = setTimeout(
-        () => request.abort(),
-        isIdle ? 0 : waitSeconds * 1_000 + responseGraceMs,
-      );
+      abortTimer = setTimeout(() => request.abort(), waitSeconds * 1_000 + responseGraceMs);
     });
     try {
       return await receiveMessages(receiveSqs, url, {

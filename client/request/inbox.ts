@@ -94,6 +94,7 @@ export class Inbox {
         // A limit would let busy handlers block the replies that they are waiting for.
         concurrency: Number.POSITIVE_INFINITY,
         signal: polling.signal,
+        disconnected: this.#closed.signal,
         handle: (record) => this.#handleRecord(url, record),
         onProblem,
         // The next poll repeats a failed read, and `onMissing` reports one that keeps failing.

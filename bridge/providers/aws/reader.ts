@@ -73,28 +73,35 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
   readonly #options: ReaderOptions;
   readonly #queues: readonly PolledQueue[];
   readonly #stopping = createSharedController();
+  readonly #disconnected = createSharedController();
   readonly #buffer: QueueDelivery[] = [];
-  readonly #unacknowledged = new Set<InFlightMessage>();
+  /** Maps each message to its queue's URL. */
+  readonly #unacknowledged = new Map<InFlightMessage, string>();
+  #hasFailed = false;
   #pollEnded = withResolvers<void>();
   #lastProblem: Error | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: ReaderOptions) {
-    const { sqs, receiveSqs, queues, context } = options;
+    const { sqs, receiveSqs, queues } = options;
     this.#options = options;
     this.blocksUntilAcknowledged = queues.some(({ url }) => url.endsWith(".fifo"));
     this.#queues = queues.map(({ url, decoding, isTagged }) => ({
       decoding,
       // If the visibility timeout cannot be read, the last known value applies.
       calls: createSourceQueue(sqs, url, () => {}),
-      poll: createReceiver({
-        receiveSqs,
-        url,
-        isTagged,
-        signal: this.#stopping.signal,
-        onProblem: (problem) => context.reportFailure(problem.cause ?? problem),
-        onMissing: () => context.reportFailure(`the queue ${url} does not exist`),
-      }),
+      poll: createReceiver(
+        {
+          receiveSqs,
+          url,
+          isTagged,
+          signal: this.#stopping.signal,
+          disconnected: this.#disconnected.signal,
+          onProblem: (problem) => this.#reportFailure(problem.cause ?? problem),
+          onMissing: () => this.#reportFailure(`the queue ${url} does not exist`),
+        },
+        () => [...this.#unacknowledged.values()].includes(url),
+      ),
       polls: new Set(),
       hasBacklog: false,
       maxReceiveSize: maxBatchEntries,
@@ -139,15 +146,19 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
     try {
       return { ...delivery, message: toBridgeMessage(await downloadBody(large)) };
     } catch (error) {
-      if ((error as { code?: unknown }).code === "STORE_UNAVAILABLE") throw error;
-      return refuse(describeFailure(error));
+      if ((error as { code?: unknown }).code !== "STORE_UNAVAILABLE")
+        return refuse(describeFailure(error));
+      this.#hasFailed = true;
+      throw error;
     }
   }
 
   async acknowledge(deliveries: readonly QueueDelivery[]): Promise<void> {
     const deletions = deliveries.map(async ({ inFlight }) => {
-      if (!(await inFlight.acknowledge()))
+      if (!(await inFlight.acknowledge())) {
+        this.#hasFailed = true;
         throw new Error(`could not delete a message: ${describeFailure(this.#lastProblem?.cause)}`);
+      }
       this.#unacknowledged.delete(inFlight);
     });
     await Promise.all(deletions);
@@ -176,9 +187,16 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
 
   async #shutDown(): Promise<void> {
     this.#stopping.abort();
+    // After a failure, the bridge reconnects and reads the same queues again.
+    if (!this.#hasFailed) this.#disconnected.abort();
     await Promise.all(this.#queues.flatMap(({ polls }) => [...polls]));
-    await Promise.all([...this.#unacknowledged].map((message) => message.release(0)));
+    await Promise.all([...this.#unacknowledged.keys()].map((message) => message.release(0)));
     await this.#options.onClosed();
+  }
+
+  #reportFailure(error: unknown): void {
+    this.#hasFailed = true;
+    this.#options.context.reportFailure(error);
   }
 
   /** A backlog gets several polls at once, because one poll returns at most ten messages. */
@@ -186,7 +204,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
     const wanted = queue.hasBacklog ? Math.ceil(maxMessages / queue.maxReceiveSize) : 1;
     while (queue.polls.size < Math.min(wanted, maxConcurrentPolls)) {
       const polling = this.#poll(queue, maxMessages)
-        .catch((error: unknown) => this.#options.context.reportFailure(error))
+        .catch((error: unknown) => this.#reportFailure(error))
         .then(() => {
           queue.polls.delete(polling);
           this.#pollEnded.resolve();
@@ -206,7 +224,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
           this.#lastProblem = problem;
         },
       });
-      this.#unacknowledged.add(inFlight);
+      this.#unacknowledged.set(inFlight, queue.calls.url);
       const delivery = this.#decode(inFlight.record, queue.decoding);
       const { maxReceiveCount: max } = this.#options;
       const limit = max !== undefined && {

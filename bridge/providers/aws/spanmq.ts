@@ -89,7 +89,6 @@ export async function connectSource(
       await registry.unregisterAll();
     } finally {
       client.sqs.destroy();
-      client.receiveSqs.destroy();
     }
   }
 

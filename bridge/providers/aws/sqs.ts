@@ -87,7 +87,6 @@ export async function readQueue(
     maxReceiveCount,
     async onClosed() {
       sqs.destroy();
-      receiveSqs.destroy();
       await onClosed?.();
     },
   });
