@@ -8,6 +8,7 @@ import {
   createSqsClients,
   remoteCallLimits,
 } from "../aws/shared/clients.ts";
+import { type Pooled, poolsOption } from "../aws/shared/pool-group.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
 import { listBridgeOwners } from "../core/broker/bridge-owners.ts";
 import { topicEncoding } from "../core/broker/header-encoding.ts";
@@ -34,7 +35,7 @@ const longPollLimits = { requestTimeout: 30_000, maxAttempts: 3 };
  * traced, because polls, timers and batches inherit the context of whatever started them.
  */
 export async function openContext(
-  options: ConnectOptions,
+  options: ConnectOptions & Pooled,
   id: ConnectionId,
   onProblem: (problem: Error) => void,
 ): Promise<ConnectionContext> {
@@ -47,6 +48,7 @@ export async function openContext(
   const sqs = createSqsClients(setup)(setup.region);
   const producerSetup = { ...setup, sendsInvocationTrace: true };
   const bodies = createLazyBodyStore(setup);
+  const disconnected = options[poolsOption]?.closed;
   const auditTable = {
     dynamo: createDynamoClients(setup)(setup.region),
     table: addresses.own.auditTable,
@@ -78,7 +80,9 @@ export async function openContext(
       createSqsClients(setup, remoteCallLimits),
       onProblem,
       bodies,
+      disconnected,
     ),
+    disconnected,
     direct: createDirectSender({
       config,
       addresses,

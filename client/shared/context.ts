@@ -60,6 +60,8 @@ export interface ConnectionContext extends MarkerPorts {
   readonly homes?: Homes | undefined;
   /** Set if the connection owns its sockets. A failover connection or gateway closes its own. */
   readonly pools?: PoolGroup;
+  /** Aborts when the connection or gateway has closed, which ends its background calls. */
+  readonly disconnected?: AbortSignal | undefined;
   /** Never throws. */
   readonly onProblem: (problem: Error) => void;
 }
