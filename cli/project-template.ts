@@ -9,6 +9,8 @@ const exampleNetwork = `{
   "$schema": "./node_modules/spanmq/docs/network.schema.json",
   // Network and broker names are part of every AWS resource name. Choose them before you deploy.
   "network": "orders",
+  // A FIFO queue must name the "home" that keeps its order, or be in "bestEffortFifoQueues".
+  "requireFifoHomes": true,
   "deployment": {
     // Only operators may start or stop links, and a role consumes only what it was granted.
     "restrictCommands": true,

@@ -137,7 +137,7 @@ async function checkFile(
   const { checkRegions } = await import("../regions.ts");
   const { describeProtections } = await import("../../core/config/protection.ts");
   const { describeCoverageGaps } = await import("../../core/config/coverage.ts");
-  const { suggestHomes } = await import("../../core/config/home-suggestions.ts");
+  const { suggestHomes } = await import("../../core/config/missing-homes.ts");
   const { getEffectivePolicy } = await import("../../core/config/effective-policy.ts");
   try {
     const config = await loadNetworkFile(file);

@@ -1,6 +1,7 @@
 import { distance } from "fastest-levenshtein";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { checkStackLimits } from "../../core/config/deployment/stack-limits.ts";
+import { listMissingHomes } from "../../core/config/missing-homes.ts";
 import type { Network } from "../../core/config/network.ts";
 import { parseNetwork } from "../../core/config/parse-network.ts";
 import { type ConfigFault, describeConfigFault } from "../../core/config/validation/fault.ts";
@@ -46,14 +47,24 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
   checkPeerFlags(draft);
   const regionWarnings = assignRegions(draft);
   const network = buildNetworkFile(draft);
-  const { warnings } = removeInvalidEntries(draft, network);
+  const parsed = removeInvalidEntries(draft, network);
+  // A home decides whose outage stops the queue, so the importer does not choose one.
+  const homeWarnings = listMissingHomes(parsed).map(
+    ({ key }) =>
+      `${key} has no home, so its order is best effort; give it a home or add it to ` +
+      '`bestEffortFifoQueues`, and then set "requireFifoHomes": true',
+  );
   return {
-    network: network as NetworkInput,
+    network: {
+      ...(network as NetworkInput),
+      ...(homeWarnings.length === 0 && { requireFifoHomes: true }),
+    },
     report: roots.flatMap((root) => draft.report.list(root)),
     warnings: [
       ...regionWarnings,
       ...warnAboutLossyDefaults(draft),
-      ...warnings.map(describeConfigWarning),
+      ...homeWarnings,
+      ...parsed.warnings.map(describeConfigWarning),
     ],
   };
 }

@@ -37,6 +37,10 @@ export interface Network extends Pick<BrokerConfig, "headerEncoding"> {
   readonly brokers: readonly BrokerDefinition[];
   readonly connectors: readonly NetworkConnector[];
   readonly jmsBridges: readonly JmsBridgeConfig[];
+  /** Whether each FIFO queue needs a home, or a match in `bestEffortFifoQueues`. Never deployed. */
+  readonly requireFifoHomes?: boolean;
+  /** Filters for the FIFO queues that need no home. Never deployed. */
+  readonly bestEffortFifoQueues?: readonly string[];
   /** Settings that are valid but probably unintended. */
   readonly warnings: readonly ConfigWarning[];
   /** Advice about policies that lose keys of a wider one. Only `spanmq check` prints it. */

@@ -21,6 +21,7 @@ import {
   listBridgeDestinations,
 } from "./jms-bridge.ts";
 import { checkSizeLimits } from "./limits.ts";
+import { validateRequiredHomes } from "./missing-homes.ts";
 import type { BrokerDefinition, Network } from "./network.ts";
 import { normalizeInput } from "./normalize-input.ts";
 import { suggestPolicyKeys } from "./policy-suggestions.ts";
@@ -109,6 +110,7 @@ function findNetworkFaults(
     () => validateStandbys(network, distance),
     () => validateDirectPolicies(network),
     () => validateHomes(network, distance),
+    () => validateRequiredHomes(network),
     () => validateDeployment(file, network),
   ];
   for (const check of checks) {
@@ -163,6 +165,10 @@ function expandNetwork(written: NetworkFile, policies: PolicyEntries, account: s
     connectors,
     jmsBridges: routes.jmsBridges,
     headerEncoding: file.headerEncoding,
+    ...(file.requireFifoHomes && { requireFifoHomes: true }),
+    ...(file.bestEffortFifoQueues.length > 0 && {
+      bestEffortFifoQueues: file.bestEffortFifoQueues.map(normalizeDestination),
+    }),
     warnings: [
       ...findIgnoredKeys(file),
       ...findNameWarnings(written),

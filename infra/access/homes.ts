@@ -3,7 +3,10 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listHomedQueues } from "../../core/config/home-routes.ts";
 import { findHomedQueue, toQueue } from "../../core/config/homes.ts";
+import { acceptsBestEffort } from "../../core/config/missing-homes.ts";
+import type { Network } from "../../core/config/network.ts";
 import type { Destination } from "../../core/destination/destination.ts";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import type { HomeAccess, LocalAddresses } from "../config/topology.ts";
 import { compileGrantFilter, type GrantTarget } from "./destinations.ts";
 
@@ -61,5 +64,15 @@ export function checkHomeIsDeclared(config: BrokerConfig, name: string): void {
   throw new Error(
     `queue ${name} has the home ${home}, so CDK code alone cannot declare it: add it to ` +
       `\`brokers.${config.broker}.queues\` in the network file`,
+  );
+}
+
+/** Applies `requireFifoHomes` to a queue that only CDK code declares, and so cannot have a home. */
+export function checkHomeIsOptional(network: Network, config: BrokerConfig, name: string): void {
+  if (!network.requireFifoHomes || !isFifoName(name)) return;
+  if (config.queues.includes(name) || acceptsBestEffort(network, name)) return;
+  throw new Error(
+    `queue ${name} has no home, and the network file sets \`requireFifoHomes\`: add the queue to ` +
+      `\`brokers.${config.broker}.queues\` and give it a home, or add it to \`bestEffortFifoQueues\``,
   );
 }

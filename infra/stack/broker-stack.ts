@@ -14,7 +14,7 @@ import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
 import { getDeclaredSubscription } from "../access/destinations.ts";
-import { checkHomeIsDeclared } from "../access/homes.ts";
+import { checkHomeIsDeclared, checkHomeIsOptional } from "../access/homes.ts";
 import type { BrokerBridge } from "../bridge/broker-bridge.ts";
 import { Deployment } from "../broker/deployment.ts";
 import { Feed } from "../broker/feed.ts";
@@ -102,6 +102,7 @@ export class BrokerStack extends BrokerStackBase {
   readonly undelivered: readonly LinkUndelivered[];
 
   readonly #backlogAlarms: BacklogAlarms;
+  readonly #network: Network;
   readonly #topology: Topology;
   readonly #operatorsRoleArn: string | undefined;
   readonly #timeoutSeconds: number;
@@ -142,6 +143,7 @@ export class BrokerStack extends BrokerStackBase {
     reportStageAccount(this, loadedNetwork);
     reportNetworkWarnings(this, network);
     reportStackLimits(this, config);
+    this.#network = network;
     this.#topology = topology;
     this.#operatorsRoleArn = selectOperatorsRole(topology, operatorsRoleArn);
     this.#timeoutSeconds = timeoutSeconds;
@@ -220,6 +222,7 @@ export class BrokerStack extends BrokerStackBase {
    * @param name The JMS name, such as `orders.new`. A name that ends in `.fifo` is a FIFO queue.
    * @param options Settings for a new queue.
    * @throws If `options` is given but the configuration or an earlier call declared the queue.
+   * @throws If a new FIFO queue has or needs a home. Declare such a queue in the configuration.
    */
   queue(name: string, options?: DeclaredQueueOptions): DeclaredQueue {
     const existing = this.#queues.get(name);
@@ -229,6 +232,7 @@ export class BrokerStack extends BrokerStackBase {
           "or pass its options in the first call to queue()",
       );
     checkHomeIsDeclared(this.#topology.config, name);
+    checkHomeIsOptional(this.#network, this.#topology.config, name);
     const declared =
       existing ??
       new DeclaredQueue(this.#destinations, this.#topology.local.queue(name), {

@@ -7,6 +7,7 @@ import {
   parseDestination,
   toDestination,
 } from "../../destination/destination.ts";
+import { isFifo } from "../../destination/fifo.ts";
 import { isPattern } from "../../destination/filter.ts";
 import { truncate } from "../display.ts";
 
@@ -28,6 +29,17 @@ export function validateConnectorFilter(text: string): string | undefined {
     ? "is temporary, and a connector carries all temporary destinations or none: " +
         "remove it, and set `bridgeTempDestinations` to true or false"
     : validateFilter(text);
+}
+
+/** Like `validateFilter`, for a filter that selects FIFO queues. */
+export function validateFifoQueueFilter(text: string): string | undefined {
+  const fault = validateFilter(text);
+  if (fault !== undefined) return fault;
+  const canMatch = (part: Destination) =>
+    part.kind === "queue" && (isFifo(part) || isPattern(part));
+  return splitComposite(toDestination(text)).every(canMatch)
+    ? undefined
+    : "must be a queue whose name ends in .fifo, or a filter such as queue://logs.>";
 }
 
 /** In an include list, these entries turn `bridgeTempDestinations` on. */

@@ -9,11 +9,12 @@ import { consumerConcept } from "./consumer.ts";
 import { deadLetterConcepts } from "./dead-letters.ts";
 import { queueConcept, topicConcept } from "./declared-destination.ts";
 import { defaultsConcept, defaultsSchema, sharedPolicyConcept } from "./defaults.ts";
+import { destinationSchema, validateFifoQueueFilter } from "./destination-text.ts";
 import { bridgeEndConcept, jmsBridgeConcept, jmsBridgeSchema } from "./jms-bridge.ts";
 import { linkConcept, linkSchema } from "./link.ts";
 import { filterConcept, policyConcept, standbyConcept } from "./policy.ts";
 import { redeliveryConcept } from "./redelivery.ts";
-import { patternSchema } from "./values.ts";
+import { booleanSchema, patternSchema } from "./values.ts";
 import { filteredTargetConcept, virtualDestinationConcept } from "./virtual-destination.ts";
 
 export const idRule =
@@ -44,6 +45,13 @@ export const networkSchema = z.strictObject(
     deployment: deploymentSchema
       .optional()
       .describe("Encryption, tags, logs, alarms and other AWS settings for all brokers."),
+    requireFifoHomes: booleanSchema()
+      .default(false)
+      .describe("Refuse a FIFO queue that has no home and is not in bestEffortFifoQueues."),
+    bestEffortFifoQueues: z
+      .array(destinationSchema(validateFifoQueueFilter), "must be a list of FIFO queues")
+      .default([])
+      .describe("Names or filters of the FIFO queues that need no home, and may lose their order."),
     headerEncoding: z
       .enum(["auto", "json", "base64"], 'must be "auto", "json" or "base64"')
       .default("auto")

@@ -19,6 +19,19 @@ async function measureSplit(network: NetworkInput, remoteConsumers: number): Pro
 }
 
 describe("an imported network", () => {
+  test("requires FIFO homes", () => {
+    expect(importXml("<broker/>").network.requireFifoHomes).toBe(true);
+  });
+
+  test("keeps a FIFO queue without a home, and asks for a choice", () => {
+    const { network, warnings } = importXml(
+      '<broker><destinations><queue physicalName="orders.fifo"/></destinations></broker>',
+    );
+    expect(network.brokers.a?.queues).toEqual([expect.stringContaining("orders.fifo")]);
+    expect(network.requireFifoHomes).toBeUndefined();
+    expect(warnings).toContainEqual(expect.stringContaining("queue://orders.fifo has no home"));
+  });
+
   test.for([
     { conduit: true, split: [15, 15] },
     { conduit: false, split: [10, 20] },

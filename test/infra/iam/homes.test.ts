@@ -137,6 +137,19 @@ describe("a reader of a broker's own SQS queue", () => {
   });
 });
 
+test("requireFifoHomes covers the queues that CDK code adds", () => {
+  const strict = parseValidNetwork({
+    network: "shop",
+    requireFifoHomes: true,
+    bestEffortFifoQueues: ["logs.>"],
+    brokers: { us: aBroker("us-east-1", { destination: name }) },
+  });
+  const stack = new BrokerStack(anApp(), "us", { network: strict, broker: "us" });
+  expect(() => stack.queue("returns.fifo")).toThrow("sets `requireFifoHomes`");
+  for (const accepted of [name, "logs.web.fifo", "returns"])
+    expect(() => stack.queue(accepted)).not.toThrow();
+});
+
 test("the deployment function counts other brokers' FIFO queues only in a network with a home", () => {
   const { homes: _homes, ...withoutHomes } = getBrokerConfig(network, brokerId("ap"));
   const listArns = (config: typeof withoutHomes): string[] =>
