@@ -8,7 +8,7 @@ import {
   findOwnSubscription,
   type OwnSubscription,
 } from "../../core/broker/standby/jobs/own-subscriptions.ts";
-import { durableRows, subscriptionRows, viewRows } from "../../core/broker/state/rows.ts";
+import { durableRows, jobRows, subscriptionRows, viewRows } from "../../core/broker/state/rows.ts";
 import { listTopicStandbys } from "../../core/config/journals.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
@@ -67,6 +67,7 @@ export async function mergeSubscriptions(
   options: MoveOptions,
 ): Promise<RecoveryCount[]> {
   const { stateStore, config } = pair[1];
+  if (!options.dryRun) await stopLatePasses(pair[1], pair[0].config.broker);
   const counts = await mapConcurrently(
     await listCandidates(pair),
     concurrentMoves,
@@ -76,6 +77,17 @@ export async function mergeSubscriptions(
     },
   );
   return counts.flat();
+}
+
+/** A merge does not record the messages that it moves, so a late pass would send them again. */
+async function stopLatePasses(standby: AdminBroker, primary: string): Promise<void> {
+  const rows = jobRows(standby.stateStore);
+  for (const row of await rows.list()) {
+    const { latePass, ...state } = row.value.state ?? {};
+    if (!latePass || row.value.request.from !== primary) continue;
+    if ((await rows.tryWrite(row.id, { ...row.value, state }, row)) === "conflict")
+      return stopLatePasses(standby, primary);
+  }
 }
 
 /** Adds the counts of subscriptions to a result, and their problems and repeats to its warning. */

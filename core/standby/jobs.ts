@@ -1,5 +1,6 @@
 import type { DestinationKey } from "../destination/destination.ts";
 import type { JobRequest } from "./job-request.ts";
+import type { LatePass } from "./late-copies.ts";
 
 // Operators send job requests to a standby's task queue, and read the progress from its state
 // table. Times are milliseconds since the epoch.
@@ -55,6 +56,8 @@ export interface JobState {
   readonly collectingAt?: number;
   /** When it then flushed the journal again, for the messages that other brokers had published. */
   readonly topicsFlushedAt?: number;
+  /** Set while a finished promotion sends its subscriptions the copies that arrive later. */
+  readonly latePass?: LatePass;
   /** The topic whose copies a promotion is counting or sending for its subscriptions. */
   readonly topic?: DestinationKey;
   /** The next copy that a replay job, or a promotion for its subscriptions, counts or sends. */

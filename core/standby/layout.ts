@@ -70,6 +70,8 @@ export interface StoredCopy {
   readonly at: number;
   /** When the first copy was folded. */
   readonly foldedAt: number;
+  /** For a scheduled message: when the copy of its delivery was folded. */
+  readonly deliveryFoldedAt?: number;
   readonly isFromClient?: true;
   readonly isRepeat?: true;
   /** The delivery time of a scheduled message, until the copy of its delivery replaces this one. */
@@ -107,6 +109,8 @@ export interface QueueIndex {
   readonly syncAt?: number;
   /** For a topic: by subscription tag, the timestamp of the oldest message with a receipt. */
   readonly firstReceipts?: Readonly<Record<string, number>>;
+  /** For a topic: the pages that have recently got a copy, and when. */
+  readonly recentPages?: readonly { readonly page: number; readonly at: number }[];
   /** The pages that have open stays, in order. */
   readonly pages: readonly PageSummary[];
 }

@@ -117,7 +117,14 @@ export function updatePage(previous: Page | undefined, update: PageUpdate, now: 
 function mergeCopies(stored: StoredCopy | undefined, added: StoredCopy): StoredCopy {
   if (!stored) return added;
   const lead = rankCopy(added) - rankCopy(stored) || added.at - stored.at;
-  return lead > 0 ? { ...added, foldedAt: stored.foldedAt } : stored;
+  if (lead <= 0) return stored;
+  const wasScheduled = stored.dueAt !== undefined || stored.deliveryFoldedAt !== undefined;
+  const isDelivery = wasScheduled && added.dueAt === undefined;
+  return {
+    ...added,
+    foldedAt: stored.foldedAt,
+    ...(isDelivery && { deliveryFoldedAt: added.foldedAt }),
+  };
 }
 
 /** A broker's copy outranks a client's, and that of a first send outranks that of its repeat. */

@@ -4,8 +4,8 @@ import type { Stored } from "../../ports/state.ts";
 import { isRunning, type JobRecord } from "../../standby/jobs.ts";
 import { reportFault } from "../health/faults.ts";
 import { jobRows, leaseRows } from "../state/rows.ts";
-import { scheduleLateRecoveries } from "./jobs/late-recovery.ts";
-import { findCurrentJob, recoverLateCopies } from "./jobs/promote.ts";
+import { recoverLateCopies, scheduleLateRecoveries } from "./jobs/late-recovery.ts";
+import { findCurrentJob } from "./jobs/promote.ts";
 import { reviewRefused } from "./journal/admission.ts";
 import { foldJournal } from "./journal/fold.ts";
 import { refreshSummary } from "./journal/summary.ts";
@@ -41,8 +41,11 @@ async function maintainJournal(
   if (fold === "unfinished") await reportSlowFold(context, primary);
   // Until every segment is folded, counts are out of date and receipts are missing.
   if (fold !== "idle" && fold !== "done") return;
-  await refreshSummary(context, primary, fold === "idle");
-  if (promotion) await recoverLateCopies(context, promotion);
+  const results = await Promise.allSettled([
+    refreshSummary(context, primary, fold === "idle"),
+    promotion && recoverLateCopies(context, promotion),
+  ]);
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** A long fold reports only every other minute. */

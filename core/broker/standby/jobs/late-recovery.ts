@@ -1,21 +1,31 @@
 import { movesHome } from "../../../link/home.ts";
 import { findPromotionBetween } from "../../../link/promotion.ts";
 import { hasRecoveredQueues, type JobRecord } from "../../../standby/jobs.ts";
+import { lateAgeMs } from "../../../standby/late-copies.ts";
+import { describeError, reportFault } from "../../health/faults.ts";
 import { getLocalAddresses } from "../../local-addresses.ts";
+import { withLease } from "../../state/lease.ts";
 import { jobRows } from "../../state/rows.ts";
 import { foldJournal } from "../journal/fold.ts";
 import type { StandbyContext } from "../ports.ts";
-import { findCurrentJob, recoverLateCopies } from "./promote.ts";
+import { listBacklogs } from "./backlog.ts";
+import { Job } from "./job.ts";
+import { findCurrentJob } from "./promote.ts";
+import { recoverBacklog } from "./recover-backlog.ts";
+import { getSubscriptionsLease, sendLateCopies } from "./subscriptions.ts";
+import type { PromoteJob } from "./topic-scan.ts";
 
 /*
- * A third broker keeps its route to a lost home, so it parks that queue's messages. It also copies
- * them to the home's standby, which delivers them as late copies. Maintenance does that only once a
- * minute, so tasks repeat it in between.
+ * Copies keep arriving after a promotion, and maintenance delivers them once a minute. Tasks repeat
+ * that in between where messages have no other route:
+ *
+ * - A third broker keeps its route to a lost home, so it parks and copies that queue's messages.
+ * - A primary forwards a topic's messages only once it knows of the recovered subscriptions.
  */
 
 const delaysSeconds = [15, 30, 45];
 
-/** Queues the late recoveries of the next minute, if the job's promotion has moved a lost home. */
+/** Queues the late recoveries of the next minute, for subscriptions or a lost home. */
 export async function scheduleLateRecoveries(
   context: StandbyContext,
   job: JobRecord,
@@ -23,9 +33,9 @@ export async function scheduleLateRecoveries(
   const { broker, identity, queues } = context;
   const { from, id } = job.request;
   const promotion = findPromotionBetween(broker, from, identity.self);
-  if (!promotion || promotion.acknowledgedAt !== undefined) return;
-  if (!hasRecoveredQueues(job) || !findCurrentJob(context, from, [job])) return;
-  if (!movesHome(broker, promotion)) return;
+  if (!promotion || !hasRecoveredQueues(job) || !findCurrentJob(context, from, [job])) return;
+  const hasLostHome = promotion.acknowledgedAt === undefined && movesHome(broker, promotion);
+  if (!hasLostHome && !job.state?.latePass) return;
   // An older version reads this as the next step of a finished job, and does nothing.
   const wire = { body: JSON.stringify({ resume: id, isLate: true }), attributes: {} };
   const queue = getLocalAddresses(broker.config, identity.hash).standbyTasksQueue;
@@ -41,4 +51,72 @@ export async function runLateRecovery(context: StandbyContext, id: string): Prom
   if (!job || !findCurrentJob(context, job.request.from, [job])) return;
   const fold = await foldJournal(context, job.request.from);
   if (fold === "idle" || fold === "done") await recoverLateCopies(context, job);
+}
+
+/** Recovers the copies that have arrived since a promotion. Call it right after a complete fold. */
+export async function recoverLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
+  const foldedAt = context.clock();
+  try {
+    await recoverForQueues(context, job);
+  } finally {
+    if (job.state?.latePass) await recoverForSubscriptions(context, job, foldedAt);
+  }
+}
+
+/** Recovers queue messages until the primary moves its messages itself. */
+async function recoverForQueues(context: StandbyContext, job: JobRecord): Promise<void> {
+  const { request } = job;
+  const promotion = findPromotionBetween(context.broker, request.from, context.identity.self);
+  if (request.job !== "promote" || !hasRecoveredQueues(job)) return;
+  if (promotion?.acknowledgedAt !== undefined) return;
+  const now = context.clock();
+  const limits = { ...request, until: now - lateAgeMs, foldedBy: now };
+  await withLease(context, `replay|${request.from}`, async (keep) => {
+    const errors: unknown[] = [];
+    for (const backlog of await listBacklogs(context, request.from, limits))
+      await recoverBacklog(context, backlog, "late", async ({ failures: [error] }) => {
+        await keep();
+        if (error === undefined) return;
+        const resource = backlog.index.destination;
+        const what = `cannot replay some copies from ${request.from}`;
+        await reportFault(
+          context.stateStore,
+          { id: `replay|${resource}`, what, resource, error },
+          now,
+        );
+      }).catch((error: unknown) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+  });
+}
+
+/**
+ * Runs or continues a late pass. A primary never moves a topic's messages, so the passes go on after
+ * it has confirmed the promotion.
+ *
+ * Crash window: the next call repeats the pass from its last saved cursor.
+ */
+async function recoverForSubscriptions(
+  context: StandbyContext,
+  { request: { id, from } }: JobRecord,
+  foldedAt: number,
+): Promise<void> {
+  const { stateStore, clock } = context;
+  const what = `cannot send the late messages of ${from} to its durable subscriptions`;
+  const fault = { id: `late|${from}`, what, resource: from };
+  await withLease(context, getSubscriptionsLease(from), async (keep) => {
+    const row = await jobRows(stateStore).read(id);
+    const { latePass, warning: _reported, ...state } = row?.value.state ?? {};
+    if (!row || !latePass) return;
+    const { after, until = foldedAt } = latePass;
+    const job: PromoteJob = new Job(context, row, keep);
+    job.record = { ...row.value, state: { ...state, latePass: { after, until } } };
+    if (await sendLateCopies(job, keep)) job.updateState({ latePass: { after: until } });
+    const { warning: error } = job.state;
+    // No later pass meets these messages again, so one report must last.
+    if (error)
+      await reportFault(stateStore, { ...fault, error, graceMs: 0, retryInMs: 3_600_000 }, clock());
+    await job.save();
+  }).catch((error: unknown) =>
+    reportFault(stateStore, { ...fault, error: describeError(error) }, clock()),
+  );
 }

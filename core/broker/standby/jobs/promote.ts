@@ -13,20 +13,13 @@ import {
   type Promotion,
 } from "../../../link/promotion.ts";
 import { describeCount, findCountKey, limitCounts } from "../../../standby/job-counts.ts";
-import {
-  cancelledReason,
-  hasRecoveredQueues,
-  type JobCount,
-  type JobRecord,
-  type JobRequest,
-} from "../../../standby/jobs.ts";
+import { cancelledReason, type JobCount, type JobRecord } from "../../../standby/jobs.ts";
 import { findStartTime } from "../../../standby/selection.ts";
-import { reportFault } from "../../health/faults.ts";
 import { getLocalAddresses } from "../../local-addresses.ts";
 import { withLease } from "../../state/lease.ts";
 import type { StandbyContext } from "../ports.ts";
 import { type Backlog, countBacklog, listBacklogs } from "./backlog.ts";
-import { flushJournal, foldForJob, type Job, waitForQueues } from "./job.ts";
+import { flushJournal, foldForJob, waitForQueues } from "./job.ts";
 import { recoverBacklog } from "./recover-backlog.ts";
 import {
   countSubscriptions,
@@ -34,8 +27,7 @@ import {
   noteCollecting,
   recoverSubscriptions,
 } from "./subscriptions.ts";
-
-type PromoteJob = Job<Extract<JobRequest, { job: "promote" }>>;
+import type { PromoteJob } from "./topic-scan.ts";
 
 interface QueueFailure {
   readonly destination: DestinationKey;
@@ -45,8 +37,6 @@ interface QueueFailure {
 /** New FIFO messages wait this long after the last sign of a running recovery. */
 const recoveryWaitMs = 5 * 60_000;
 const controlPatienceMs = 30_000;
-/** A copy that arrives after the promotion waits this long for its receipt. */
-const lateAgeMs = 30_000;
 
 /** Takes a promotion as far as it can go without waiting. */
 export async function advancePromotion(job: PromoteJob): Promise<void> {
@@ -257,30 +247,4 @@ export function findCurrentJob(
   return jobs.find(
     ({ request, state }) => request.from === primary && state?.epoch === promotion.epoch,
   );
-}
-
-/** Recovers copies that arrive after a promotion, until the primary moves its messages itself. */
-export async function recoverLateCopies(context: StandbyContext, job: JobRecord): Promise<void> {
-  const { request } = job;
-  const promotion = findPromotionBetween(context.broker, request.from, context.identity.self);
-  if (request.job !== "promote" || !hasRecoveredQueues(job)) return;
-  if (promotion?.acknowledgedAt !== undefined) return;
-  const now = context.clock();
-  const limits = { ...request, until: now - lateAgeMs, foldedBy: now };
-  await withLease(context, `replay|${request.from}`, async (keep) => {
-    const errors: unknown[] = [];
-    for (const backlog of await listBacklogs(context, request.from, limits))
-      await recoverBacklog(context, backlog, "late", async ({ failures: [error] }) => {
-        await keep();
-        if (error === undefined) return;
-        const resource = backlog.index.destination;
-        const what = `cannot replay some copies from ${request.from}`;
-        await reportFault(
-          context.stateStore,
-          { id: `replay|${resource}`, what, resource, error },
-          now,
-        );
-      }).catch((error: unknown) => errors.push(error));
-    if (errors.length > 0) throw errors[0];
-  });
 }

@@ -12,6 +12,8 @@ export interface Scan<S extends Stay> {
   readonly destination: DestinationKey;
   readonly firstPage: number;
   readonly lastPage: number;
+  /** Limits the scan to the copies of these pages. */
+  readonly pages?: readonly number[] | undefined;
   /** The copies are sent to a FIFO queue. */
   readonly isSentInOrder: boolean;
   /** Must give the same stays in each step of the job, because the cursor counts them. */
@@ -59,6 +61,13 @@ async function* readPages<S extends Stay>(
   const readInOrder = async (page: number) =>
     [page, await (isFifoName(scan.destination) ? readFifoPage(read, page) : read(page))] as const;
 
+  if (scan.pages) {
+    // A FIFO message can move to the previous page.
+    const previous = isFifoName(scan.destination) ? scan.pages.map((page) => page - 1) : [];
+    for (const page of [...new Set([...previous, ...scan.pages])].sort((a, b) => a - b))
+      if (page >= firstPage) yield await readInOrder(page);
+    return;
+  }
   let startAfter = firstPage > 0 ? keys.page(firstPage - 1) : undefined;
   for (;;) {
     const listing = await objects.list(keys.pagePrefix, startAfter);

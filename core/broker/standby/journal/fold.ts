@@ -5,6 +5,7 @@ import { groupBy } from "../../../group-by.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { parseJson } from "../../../message/wire/text.ts";
 import type { ObjectStore } from "../../../ports/objects.ts";
+import { noteRecentPages } from "../../../standby/late-copies.ts";
 import {
   getCopiesKey,
   getDestinationKeys,
@@ -171,6 +172,7 @@ async function writeIndex(
       entry.kind === "receipt" && entry.by === "consumer" ? entry.stays : [],
     );
   const hasReceipt = consumed.length > 0;
+  const copied = written.filter(({ copies }) => copies.length > 0).map(({ page }) => page);
   const isSync = findStandby(broker.config, primary, toDestination(destination))?.mode === "sync";
   const { index: key } = getDestinationKeys(primary, destination, identity.hash);
   return updateObject(objects, key, async (previous?: QueueIndex) => ({
@@ -182,6 +184,7 @@ async function writeIndex(
       !isQueue(destination) && {
         firstReceipts: noteFirstReceipts(previous?.firstReceipts ?? {}, consumed),
       }),
+    ...(!isQueue(destination) && { recentPages: noteRecentPages(previous, copied, now) }),
     pages: (previous?.pages ?? [])
       .filter(({ page, newestAt }) => !changed.has(page) && newestAt >= getExpiryTime(now))
       .concat(written.flatMap(({ summary }) => summary ?? []))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { findReadinessBlockers } from "../../../../core/broker/control/clients/readiness.ts";
 import { findOwnSubscription } from "../../../../core/broker/standby/jobs/own-subscriptions.ts";
-import { durableRows, subscriptionRows } from "../../../../core/broker/state/rows.ts";
+import { durableRows, faultRows, subscriptionRows } from "../../../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
 import { parseEnvelope } from "../../../../core/message/wire/envelope.ts";
 import { getSubscriptionQueue } from "../../../../core/presence/durable.ts";
@@ -616,6 +616,100 @@ describe("a promotion of durable subscriptions", () => {
 
     expect(new Set(await net.visit("eu"))).toEqual(new Set([...bodies("a", 2), ...bodies("b", 2)]));
   });
+});
+
+describe.each([prices, ticks])("copies of %s that arrive after a promotion", (topic) => {
+  /** No link carries the topic, so only the journal can deliver its messages. */
+  async function promoteStalled(mode: "async" | "sync" = "async") {
+    const { topics, destinationPolicies } = network({}, {}, mode).brokers.us ?? {};
+    const brokers = { us: { topics, destinationPolicies }, eu: { topics } };
+    const net = await start(networkOf("us <-> eu", { staticBridge: true }, { brokers }));
+    await net.visit("us", topic);
+    const producer = net.connect("us");
+    const send = async (texts: readonly string[]) => {
+      for (const text of texts) {
+        await producer.send(topic, text, { groupId: "g", deduplicationId: text });
+        await net.run(1_000);
+      }
+    };
+    net.stall("us");
+    await net.promote("us", "eu");
+    return { net, send, subscriber: await net.subscribe("eu", topic) };
+  }
+
+  it.each(["async", "sync"] as const)("reach the subscription once in %s mode", async (mode) => {
+    const { net, send, subscriber } = await promoteStalled(mode);
+    await send(bodies("m", 5));
+    await net.run(3 * minuteMs);
+    expect(subscriber.bodies()).toEqual(mode === "sync" ? bodies("m", 5) : []);
+
+    net.resume("us");
+    await net.run(minuteMs);
+    expect(subscriber.bodies()).toEqual(bodies("m", 5));
+    expect(subscriber.received[0]?.message.recovery).toBe("late");
+    await net.run(5 * minuteMs);
+    expect(subscriber.bodies()).toEqual(bodies("m", 5));
+  });
+
+  it("are skipped if a subscriber at the primary has consumed them", async () => {
+    const { net, send, subscriber } = await promoteStalled("sync");
+    net.resume("us");
+    const atPrimary = await net.subscribe("us", topic);
+    await send(["m"]);
+    await net.run(3 * minuteMs);
+    expect([atPrimary.bodies(), subscriber.bodies()]).toEqual([["m"], []]);
+  });
+
+  it("do not bring back a subscription that was removed", async () => {
+    const { net, send, subscriber } = await promoteStalled("sync");
+    await subscriber.close();
+    await net.connect("eu").unsubscribe(durable);
+    await send(["m"]);
+    await net.run(3 * minuteMs);
+    const { stateStore } = net.broker("eu");
+    expect([stateStore.all("durable"), await faultRows(stateStore).list()]).toEqual([[], []]);
+  });
+
+  it("are reported while they cannot be sent, and arrive even hours later", async () => {
+    const { net, send, subscriber } = await promoteStalled("sync");
+    const { retained, stateStore } = net.broker("eu");
+    retained.journals.invocation = (ports) =>
+      interceptCalls(ports, (name, call) =>
+        name === "claims.read" ? Promise.reject(new Error("down")) : call(),
+      );
+    for (const text of bodies("m", 3)) {
+      await send([text]);
+      await net.run(35 * minuteMs);
+    }
+    await send(["last"]);
+    await net.run(minuteMs);
+    expect(await faultRows(stateStore).list()).toMatchObject([{ value: { error: "down" } }]);
+
+    retained.journals.invocation = (ports) => ports;
+    await net.run(minuteMs);
+    expect(subscriber.bodies()).toEqual([...bodies("m", 3), "last"]);
+  });
+
+  it("survive a crash of the standby function at any call", async () => {
+    const { net, send, subscriber } = await promoteStalled("sync");
+    await send(bodies("m", 3));
+    let calls = 0;
+    net.broker("eu").retained.journals.invocation = (ports) => crashAtCall(ports, ++calls);
+    await net.run(40 * minuteMs);
+    expect(new Set(subscriber.bodies())).toEqual(new Set(bodies("m", 3)));
+  });
+
+  if (topic === prices)
+    it("include a scheduled message whose delivery is copied long after it was due", async () => {
+      const { net, subscriber } = await promoteStalled();
+      await net.restore();
+      await net.connect("us").send(topic, "m", { delayMs: 3 * minuteMs });
+      await net.run(2 * minuteMs);
+      net.cut("us");
+      await net.run(5 * minuteMs);
+      await net.restore();
+      expect(subscriber.bodies()).toEqual(["m"]);
+    });
 });
 
 describe("a replay", () => {

@@ -1,0 +1,45 @@
+import { clockSkewMarginMs } from "../delivery/claim.ts";
+import type { QueueIndex, StoredCopy } from "./layout.ts";
+
+// Which copies of a topic a standby reads after a promotion. A copy may be read twice, because the
+// audit shows what a subscription has had.
+
+/** A copy that arrives after the promotion waits this long for its receipt. */
+export const lateAgeMs = 30_000;
+/** How long a topic's index remembers that a page got a copy. */
+const recentPagesMs = 3_600_000;
+
+/** One pass over the late copies. Each pass starts where the previous one ended. */
+export interface LatePass {
+  readonly after: number;
+  /** Set while the pass runs. The journal was folded at this time. */
+  readonly until?: number;
+}
+
+/** A copy belongs to the first pass in which it is both folded and old enough. */
+export function isInPass(copy: StoredCopy, { after, until = after }: LatePass): boolean {
+  const readyAt = Math.max(copy.deliveryFoldedAt ?? copy.foldedAt, copy.at + lateAgeMs);
+  return readyAt > after - clockSkewMarginMs && readyAt <= until;
+}
+
+/** Returns the pages that may have copies of a pass, or `undefined` if any page may. */
+export function listPassPages(
+  index: QueueIndex | undefined,
+  { after }: LatePass,
+  now: number,
+): number[] | undefined {
+  const foldedAfter = after - lateAgeMs - 2 * clockSkewMarginMs;
+  if (foldedAfter < now - recentPagesMs) return undefined;
+  return (index?.recentPages ?? []).filter(({ at }) => at > foldedAfter).map(({ page }) => page);
+}
+
+/** Returns an index's `recentPages` after a fold has added copies to `pages`. */
+export function noteRecentPages(
+  index: QueueIndex | undefined,
+  pages: readonly number[],
+  now: number,
+): NonNullable<QueueIndex["recentPages"]> {
+  return (index?.recentPages ?? [])
+    .filter(({ page, at }) => !pages.includes(page) && at >= now - recentPagesMs)
+    .concat(pages.map((page) => ({ page, at: now })));
+}
