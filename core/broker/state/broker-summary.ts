@@ -82,7 +82,8 @@ class SummarisedRecord {
   async read(): Promise<Stored<BrokerRecord> | undefined> {
     const known = this.#known;
     if (known?.content) {
-      const summary = await this.#readSummary();
+      // The summary only saves capacity, so its failure must not hide a readable record.
+      const summary = await this.#readSummary().catch(() => undefined);
       if (summary?.content?.digest === known.content.digest && this.#now() < summary.expiresAt) {
         const { config, keys, peerKeys } = known.record;
         const value = { config, keys, peerKeys, ...summary.content.fields };

@@ -147,6 +147,14 @@ test("a reader waits for a write that is under way, and does not load the record
   expect(await checkRead()).toEqual(["read summary", "read summary"]);
 });
 
+test("a reader loads the record while only the summary fails", async () => {
+  const { open } = await deploy();
+  const reader = open((call) => call === "read summary" && Promise.reject(new Error("down")));
+  await readBrokerRecord(reader);
+  await change(open(), { closing: 1 });
+  expect(await readBrokerRecord(reader)).toMatchObject({ closing: 1 });
+});
+
 test("a reader waits only once for a writer that crashed", async () => {
   const { open, checkRead } = await deploy();
   const writer = open((call) => call === "write broker" && Promise.reject(new Error("crash")));
