@@ -52,6 +52,8 @@ export interface LinkRecord extends Breaker {
   readonly probedAt: number;
   /** When the last answered probe was sent (not when its reply arrived), or 0 if none was. */
   readonly answeredAt: number;
+  /** The peer's lease lasts at least this long, because this broker itself was down. */
+  readonly leaseUntil?: number;
   /** The round-trip time of the last answered probe, in milliseconds. */
   readonly lag: number;
   /** When this link, or an earlier one to the same peer, first ran. */
@@ -155,7 +157,7 @@ export function isPeerUnavailable(
     link === undefined ||
     hasPeerShutDown(link) ||
     link.answeredAt === 0 ||
-    now - link.answeredAt >= peerLeaseSeconds * 1_000
+    now >= Math.max(link.answeredAt + peerLeaseSeconds * 1_000, link.leaseUntil ?? 0)
   );
 }
 

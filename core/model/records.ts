@@ -207,6 +207,19 @@ export interface DemandAckRecord {
   readonly version: number;
 }
 
+/** Whether control handles its events. `core/broker/state/downtime.ts` has the rules. */
+export interface UptimeRecord {
+  /** When the latest event that control has finished was sent. */
+  readonly handledUpTo: number;
+  readonly downtime?: Downtime;
+}
+
+/** A period in which no lease ends: an outage of the broker, and a grace period after it. */
+export interface Downtime {
+  readonly since: number;
+  readonly until: number;
+}
+
 /** A lock that expires by itself at `until`. */
 export interface LeaseRecord {
   readonly until: number;
@@ -333,6 +346,8 @@ export interface StateRecords {
    * Only avoids duplicate work, since all writes are conditional. Id: destination key or "tick".
    */
   lease: LeaseRecord;
+  /** Id: "uptime". */
+  uptime: UptimeRecord;
   /** Control and dispatch both write these. Id: chosen by the reporter. */
   fault: FaultRecord;
   /** Dispatch and operators write these too. Scope: shard. Id: `<delivery time>|<stay>`. */

@@ -4,7 +4,8 @@ import type { BrokerRecord } from "../../model/records.ts";
 import { isDurable } from "../../presence/durable.ts";
 import { journalSubscriptions } from "../standby/control.ts";
 import { ConflictError } from "../state/conflict.ts";
-import { readBrokerRecord } from "../state/rows.ts";
+import { findDowntime, recordUptime, withExtendedLeases } from "../state/downtime.ts";
+import { readBrokerRecord, uptimeRow } from "../state/rows.ts";
 import { restrictsConsumers } from "../trust/consumer-approvals.ts";
 import { adviseOfLinks } from "./advisories/report.ts";
 import { withQueueTags } from "./clients/queue-tags.ts";
@@ -68,15 +69,23 @@ export async function processControlBatch(
   records: readonly ControlRecord[],
   now: number,
 ): Promise<readonly ControlOutcome[]> {
-  const [broker, needsRecovery] = await Promise.all([
+  const [broker, needsRecovery, uptime] = await Promise.all([
     readBrokerRecord(ports.stateStore),
     isRestored(ports),
+    uptimeRow(ports.stateStore).read(),
   ]);
   if (!broker) return deferEvents(records, "the deployment hasn't written its configuration yet");
   if (broker.closing !== undefined) return deferEvents(records, "the broker is being destroyed");
   const eventPorts = restrictsConsumers(broker.config) ? withQueueTags(ports) : ports;
   if (needsRecovery) return processAfterRestore(eventPorts, broker, records, now);
-  return processEvents(eventPorts, broker, records, now);
+
+  const downtime = findDowntime(uptime?.value, now);
+  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease);
+  const batchPorts = { ...eventPorts, stateStore, downUntil: downtime?.until };
+  const outcomes = await processEvents(batchPorts, broker, records, now);
+  const handled = records.filter((_, index) => outcomes[index]?.verdict !== "retry");
+  await attempt(recordUptime(stateStore, uptime, handled, now));
+  return outcomes;
 }
 
 /**

@@ -33,6 +33,7 @@ export const brokerRow = defineSingleRow("broker");
 export const brokerSummaryRow = defineSingleRow("summary");
 export const demandRootRow = defineSingleRow("root");
 export const scheduleReviewRow = defineSingleRow("review");
+export const uptimeRow = defineSingleRow("uptime");
 
 export const advisedRows = defineRows("advised");
 export const connectionRows = defineRows("connection");

@@ -159,6 +159,8 @@ export async function expireConnection(
 ): Promise<EventEffects> {
   const stored = await connectionRows(ports.stateStore).read(connection);
   if (!stored) return { destinations: [] };
+  // A client whose lease ended before a downtime may have resumed during it.
+  if (!stored.value.closed && now < (ports.downUntil ?? 0)) return { destinations: [] };
   const phase = getConnectionPhase(stored.value, now);
   // The record is the only list of the client's queues, so it stays until they are deleted.
   if (phase === "forgotten" && stored.value.ownQueues.length === 0) {

@@ -3,7 +3,7 @@ import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { getOwnExisting } from "../../../destination/existing.ts";
 import type { ControlEvent } from "../../../model/events.ts";
-import type { BrokerRecord, DiscoveredRecord } from "../../../model/records.ts";
+import type { BrokerRecord, DiscoveredRecord, Downtime } from "../../../model/records.ts";
 import { listExpiredOwnerQueues } from "../../../ownership/consumers.ts";
 import type { EventSender, OutgoingEvent } from "../../../ports/control.ts";
 import type { StateStore, Stored, TableIdentity } from "../../../ports/state.ts";
@@ -21,6 +21,7 @@ import {
   journalSubscriptions,
   listPromotionEvents,
 } from "../../standby/control.ts";
+import { findDowntime, withExtendedLeases } from "../../state/downtime.ts";
 import { acquireLeaseIfExpired } from "../../state/lease.ts";
 import {
   connectionRows,
@@ -28,6 +29,7 @@ import {
   drainRows,
   durableRows,
   readBrokerRecord,
+  uptimeRow,
   viewRows,
 } from "../../state/rows.ts";
 import { listAbandonedSubscriptions, listDurableQueues } from "../clients/durables.ts";
@@ -60,10 +62,14 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
   const { stateStore } = ports;
   // The lease is left to expire, so that a duplicate tick does nothing.
   if (!(await acquireLeaseIfExpired(stateStore, "tick", now))) return 0;
-  const broker = await readBrokerRecord(stateStore);
+  const [broker, uptime] = await Promise.all([
+    readBrokerRecord(stateStore),
+    uptimeRow(stateStore).read(),
+  ]);
   if (!broker || broker.closing !== undefined) return 0;
+  if (!uptime) await uptimeRow(stateStore).tryWrite({ handledUpTo: now }, undefined);
   // No job waits for another, or stops when another fails.
-  const queueing = queuePeriodicWork(ports, broker, now);
+  const queueing = queuePeriodicWork(ports, broker, findDowntime(uptime?.value, now), now);
   const scheduling = broker.hasScheduled && maintainSchedule(ports, broker, now);
   const journaling = journalSubscriptions(ports, broker.config);
   const renewing = stateStore.renewBrokerSummary?.();
@@ -75,9 +81,11 @@ export async function runTick(ports: TickPorts, now: number): Promise<number> {
 async function queuePeriodicWork(
   ports: TickPorts,
   broker: BrokerRecord,
+  downtime: Downtime | undefined,
   now: number,
 ): Promise<number> {
-  const { identity, stateStore } = ports;
+  const { identity } = ports;
+  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease);
   const durables = await durableRows(stateStore).list();
   const storedConnections = await connectionRows(stateStore).list();
   const storedViews = await viewRows(stateStore).list();
@@ -100,7 +108,9 @@ async function queuePeriodicWork(
     ...dueDiscoveries,
   ];
 
-  const events: ControlEvent[] = [...listAbandonedSubscriptions(durables, connections, now)];
+  const events: ControlEvent[] = [];
+  if (!downtime || now >= downtime.until)
+    events.push(...listAbandonedSubscriptions(durables, connections, now));
   if (await finishUpgrade(stateStore, broker, connections, now)) {
     // Filter policies depend on the header encoding, so every topic is reconciled.
     const topics = storedViews.filter(({ value }) => value.destination.kind === "topic");
@@ -112,6 +122,8 @@ async function queuePeriodicWork(
   const connectors = listOutgoingConnectors(broker.config);
   for (const { link } of connectors) events.push({ event: "probe", link });
   for (const { link } of connectors) events.push({ event: "sync-demand", link });
+  // Control takes a gap in its events for a downtime. Every version accepts this one, and ignores it.
+  if (connectors.length === 0) events.push({ event: "expire", connection: "none" });
 
   const expiries = storedConnections
     .filter(({ value }) => needsExpiry(value, now))

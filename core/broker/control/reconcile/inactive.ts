@@ -184,7 +184,8 @@ async function closeOnceIdle(
   const policy = resolvePolicy(config.destinationPolicies ?? [], destination);
   // The minimum outlasts any invocation that is still unblocking sends.
   const timeoutMs = Math.max(policy.inactiveTimeoutBeforeGC ?? minuteMs, maxHandlerTimeoutMs);
-  if (now < idle.since + timeoutMs) return { status: "open" };
+  // Messages and consumers may have waited for the end of a downtime.
+  if (now < Math.max(idle.since, ports.downUntil ?? 0) + timeoutMs) return { status: "open" };
   if ((await ports.guard.inspect(destination)) === "user-owned") return { status: "open" };
   return close(context);
 }

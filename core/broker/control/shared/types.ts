@@ -38,6 +38,8 @@ export interface ControlPorts {
   readonly drains: DrainInvoker;
   /** Takes the list of durable subscriptions to the standbys of their topics. */
   readonly pendingCopies?: PendingCopies;
+  /** When the broker's latest downtime ends, with its grace period. Set for each batch. */
+  readonly downUntil?: number | undefined;
   /** The Lambda timeout of the dispatch and control functions. */
   readonly handlerTimeoutMs: number;
   /**

@@ -17,6 +17,8 @@ import { hasLiveInbox } from "../../../presence/connection.ts";
 import { planExhausted } from "../../../routing/admission.ts";
 import { isExpired, planExpired } from "../../../routing/expiry.ts";
 import type { ParkReason, Plan } from "../../../routing/plan.ts";
+import { findDowntime, withExtendedLeases } from "../../state/downtime.ts";
+import { uptimeRow } from "../../state/rows.ts";
 import type { RoutableMessage } from "../shared/types.ts";
 
 type RowReader<K extends "connection" | "link"> = (
@@ -36,7 +38,22 @@ interface TemporaryContext {
  * owning connection's inbox.
  */
 export async function planTemporaryRoutes(
-  stateStore: Pick<StateStore, "read">,
+  stateStore: StateStore,
+  messages: readonly RoutableMessage[],
+  broker: BrokerRecord,
+  now: number,
+): Promise<ReadonlyMap<Message, Plan>> {
+  const plans = await planMessages(stateStore, messages, broker, now);
+  if ([...plans.values()].every(({ action }) => action === "send")) return plans;
+  // A lease may have ended only because this broker was down. Deliverable replies save this read.
+  const downtime = findDowntime((await uptimeRow(stateStore).read())?.value, now);
+  if (!downtime || now >= downtime.until) return plans;
+  const extended = withExtendedLeases(stateStore, downtime, broker.config.peerLease);
+  return planMessages(extended, messages, broker, now);
+}
+
+async function planMessages(
+  stateStore: StateStore,
   messages: readonly RoutableMessage[],
   broker: BrokerRecord,
   now: number,
@@ -136,7 +153,7 @@ async function findLinkBlocker(
 
 /** Reads each row at most once. */
 function createRowReader<K extends "connection" | "link">(
-  stateStore: Pick<StateStore, "read">,
+  stateStore: StateStore,
   kind: K,
 ): RowReader<K> {
   const rows = new Map<string, ReturnType<RowReader<K>>>();

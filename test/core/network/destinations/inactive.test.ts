@@ -52,6 +52,17 @@ async function abandon(key = "queue://q", input = pair()) {
 type Scene = Awaited<ReturnType<typeof abandon>>;
 
 describe("gcInactiveDestinations", () => {
+  test("does not count the broker's own downtime", async () => {
+    const input = pair({ inactiveTimeoutBeforeGC: 20 * minuteMs });
+    const { net, exists, runUntil } = await abandon("queue://q", input);
+    await runUntil("idle");
+    net.skip(60 * minuteMs);
+    await net.run(19 * minuteMs);
+    expect(exists()).toBe(true);
+    await net.run(10 * minuteMs);
+    expect(exists()).toBe(false);
+  });
+
   test.for(["queue://q", "topic://t"])("removes %s after its timeout", async (key) => {
     const { net, exists } = await abandon(key, pair({ inactiveTimeoutBeforeGC: 20 * minuteMs }));
     const watcher = await consume(

@@ -121,10 +121,11 @@ describe("a tick", () => {
     ]);
   });
 
-  test("writes only its lease", async () => {
+  test("writes only its lease after the first", async () => {
     const { stateStore, tickAt } = await aBroker();
-    const before = [...measureRows(stateStore)];
     await tickAt(0);
+    const before = [...measureRows(stateStore)].filter(([row]) => !row.startsWith("lease"));
+    await tickAt(minuteMs);
     expect([...measureRows(stateStore)].filter(([row]) => !row.startsWith("lease "))).toEqual(
       before,
     );
