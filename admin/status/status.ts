@@ -28,6 +28,7 @@ import type {
   Problem,
 } from "../types/status.ts";
 import { listConsumerQueues, measureQueue } from "./backlogs.ts";
+import { isCatchingUp } from "./catching-up.ts";
 import { readFaults } from "./faults.ts";
 import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
@@ -61,8 +62,12 @@ export async function readStatus(
         readHomeReport(broker),
       ]);
       const { queues, status } = contents;
-      const standby = await readStandbyReport(broker, { queues, unrouted: status.unrouted });
-      return [{ ...contents, links, bridges, faults, standby, homes }];
+      const [standby, catchingUp] = await Promise.all([
+        readStandbyReport(broker, { queues, unrouted: status.unrouted }),
+        isCatchingUp(broker, bridges, Date.now()),
+      ]);
+      const report = { ...contents, links, bridges, faults, standby, homes };
+      return [catchingUp ? { ...report, status: { ...status, catchingUp } } : report];
     },
   );
   const checkedAt = Date.now();

@@ -102,6 +102,8 @@ export interface BrokerStatus {
   readonly connections: number;
   /** Messages that producers have sent and the broker has not routed yet. */
   readonly unrouted: number;
+  /** Set while the broker has a backlog to route, or messages that a failure may have delayed. */
+  readonly catchingUp?: boolean;
   /** Messages that wait for their delivery time. Absent if there are none. */
   readonly scheduled?: number;
   /** The table has more than 1,000 rows, and `scheduled` counts only among the first 1,000. */

@@ -64,7 +64,8 @@ async function runStatus(flags: StatusFlags, command: Command): Promise<void> {
   const ending = filter.broker
     ? ` at ${filter.broker}${warnings}. The other brokers were not checked.`
     : `${warnings}.`;
-  const verdict = passes ? `Network ${network} is healthy${ending}` : "";
+  const state = status.brokers.some(({ catchingUp }) => catchingUp) ? "catching up" : "healthy";
+  const verdict = passes ? `Network ${network} is ${state}${ending}` : "";
   const sections = [...formatTables(status), formatProblems(status, admin, flags), verdict];
   print(flags.json ? toJson(status) : sections.filter(Boolean).join("\n\n"));
   if (passes) return;

@@ -54,6 +54,8 @@ export function App(): VNode {
 
 function Health({ status }: { status: NetworkStatus }): VNode {
   const errors = status.problems.filter(({ severity }) => severity === "error").length;
+  if (errors === 0 && status.brokers.some(({ catchingUp }) => catchingUp))
+    return <Badge tone="warning">catching up</Badge>;
   return errors > 0 ? (
     <Badge tone="error">{formatCount(errors, "error")}</Badge>
   ) : (

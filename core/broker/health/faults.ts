@@ -1,3 +1,5 @@
+import { maxHandlerTimeoutMs } from "../../config/timing.ts";
+import { getMaxBackOffMs } from "../../delivery/back-off.ts";
 import type { FaultRecord } from "../../model/records.ts";
 import type { StateStore } from "../../ports/state.ts";
 import { faultRows } from "../state/rows.ts";
@@ -80,6 +82,18 @@ export function isLasting(fault: FaultRecord, now: number): boolean {
 
 export function isOpen({ expiresAt }: FaultRecord, now: number): boolean {
   return now < expiresAt;
+}
+
+/** Whether a lasting fault has ended so recently that its messages may still wait for a retry. */
+export function isCatchingUpAfter(fault: FaultRecord, now: number): boolean {
+  const hasEnded = hasRecurred(fault) && !isOpen(fault, now);
+  return hasEnded && now < getRetryEnd(getFaultStart(fault), fault.seenAt);
+}
+
+/** Returns when SQS has redelivered the messages that an outage hid, also those of crashes. */
+export function getRetryEnd(failedAt: number, repairedAt: number): number {
+  const hiddenMs = Math.max(getMaxBackOffMs(repairedAt - failedAt), 6 * maxHandlerTimeoutMs);
+  return repairedAt + hiddenMs + retryMarginMs;
 }
 
 /** Returns the time to show to an operator. */

@@ -32,7 +32,7 @@ export async function watchSources(
 }
 
 /** Lists the queues that control and dispatch read. All destinations share them. */
-function listSharedQueues(config: BrokerConfig, own: Addresses): WatchedSource[] {
+export function listSharedQueues(config: BrokerConfig, own: Addresses): WatchedSource[] {
   const toSource = (name: string, functionName: string): WatchedSource => ({
     name,
     queueArn: own.queueArn(name),

@@ -43,11 +43,15 @@ describe("a reported fault", () => {
     ]);
   });
 
-  it("is deleted once it has expired or is cleared", async () => {
+  it("is deleted once it has ended and its messages have been retried", async () => {
     const [expired, cleared] = [await reportAt([0, 60]), await reportAt([0, 60])];
     await checkHealth({ stateStore: expired }, 180_000);
     await clearFault(cleared, report.id);
-    await checkHealth({ stateStore: cleared }, 60_000);
+    for (const stateStore of [expired, cleared]) {
+      expect(await checkHealth({ stateStore }, 479_999)).toEqual([]);
+      expect(await faultRows(stateStore).list()).toHaveLength(1);
+      await checkHealth({ stateStore }, 480_000);
+    }
     expect([await faultRows(expired).list(), await faultRows(cleared).list()]).toEqual([[], []]);
   });
 

@@ -1,0 +1,46 @@
+import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
+import { getRetryEnd, isCatchingUpAfter } from "../../core/broker/health/faults.ts";
+import { listSharedQueues } from "../../core/broker/health/watch.ts";
+import { downtimeGraceMs, findDowntime } from "../../core/broker/state/downtime.ts";
+import { faultRows, uptimeRow } from "../../core/broker/state/rows.ts";
+import type { AdminBroker } from "../shared/broker.ts";
+import { readQueue } from "../shared/queues.ts";
+import type { BridgeInfo } from "../types/status.ts";
+
+/** Dispatch normally takes a message at once, so this many visible ones are a backlog. */
+const backlogMessages = 1_000;
+
+/**
+ * Whether a broker has a backlog to route, or messages that a recent failure may have delayed. SQS
+ * does not count those separately from new ones, so any message counts until their last retry.
+ */
+export async function isCatchingUp(
+  broker: AdminBroker,
+  bridges: readonly BridgeInfo[],
+  now: number,
+): Promise<boolean> {
+  const { own } = broker.addresses;
+  const inputs = listSharedQueues(broker.config, own)
+    .map(({ name }) => name)
+    .filter((name) => name !== own.controlQueue && name !== own.pendingCopiesQueue);
+  // The tick reports a queue that cannot be read, and `status` must still show that fault.
+  const results = await Promise.allSettled(
+    inputs.map((name) => readQueue(broker, getQueueEndpoint(own, name))),
+  );
+  const readings = results.flatMap((result) => ("value" in result ? [result.value] : []));
+  if (readings.some(({ depth }) => depth.waiting >= backlogMessages)) return true;
+  const hasMessages =
+    readings.some(({ depth }) => depth.waiting + depth.inFlight > 0) ||
+    bridges.some(({ status }) => status?.state === "running" && (status.waiting || status.parked));
+  return hasMessages && hasFailedRecently(broker, now);
+}
+
+async function hasFailedRecently({ stateStore }: AdminBroker, now: number): Promise<boolean> {
+  const [uptime, faults] = await Promise.all([
+    uptimeRow(stateStore).read(),
+    faultRows(stateStore).list(),
+  ]);
+  const downtime = findDowntime(uptime?.value, now);
+  if (downtime && now < getRetryEnd(downtime.since, downtime.until - downtimeGraceMs)) return true;
+  return faults.some(({ value }) => isCatchingUpAfter(value, now));
+}

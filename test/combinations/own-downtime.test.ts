@@ -1,0 +1,81 @@
+import { expect, onTestFinished, test } from "vitest";
+import { connectAdmin } from "../../admin/index.ts";
+import { connect } from "../../client/index.ts";
+import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
+import { sleep } from "../support/virtual-aws/running-clock.ts";
+import { prepareNetwork } from "./enforced-account.ts";
+
+const region = "us-east-1";
+const minuteMs = 60_000;
+const { stacks } = prepareNetwork({
+  brokers: { us: { region, queues: ["jobs"], topics: ["prices"] } },
+});
+
+async function startBroker() {
+  const removals: string[] = [];
+  const aws = startRunningAccount({}, ({ operation }) => {
+    if (operation === "Unsubscribe" || operation === "DeleteQueue") removals.push(operation);
+  });
+  for (const stack of stacks) await aws.deploy(stack);
+  const us = { broker: "us", region, env: aws.environmentFor(region) };
+  async function connectClient() {
+    const connection = await connect({ network: "shop", ...us, onProblem: () => {} });
+    onTestFinished(() => connection.close());
+    return connection;
+  }
+  const admin = await connectAdmin({ network: "shop", brokers: [us] });
+  await sleep(70_000);
+  return { aws, admin, removals, connectClient };
+}
+
+test.for(["dynamodb", "sqs", "lambda-polling", "lambda-invocations"] as const)(
+  "subscribers miss nothing after 20 minutes without %s",
+  async (service) => {
+    const { aws, removals, connectClient } = await startBroker();
+    let received = 0;
+    for (const options of [{}, {}, { shared: "workers" }]) {
+      const client = await connectClient();
+      await client.subscribe("prices", () => void received++, options);
+      await client.ready();
+      await sleep(13_000);
+    }
+    const publisher = await connectClient();
+    aws.failService(region, service);
+    await sleep(20 * minuteMs);
+    aws.restore(region);
+    for (let sent = 0; sent < 60; sent += 1) {
+      await publisher.publish("prices", "1");
+      await sleep(8_000);
+    }
+    expect({ received, removals }).toEqual({ received: 180, removals: [] });
+  },
+);
+
+test.for([
+  { service: "dynamodb", maxMs: 2 * minuteMs },
+  { service: "lambda-invocations", maxMs: 8 * minuteMs },
+] as const)("status says that a broker is catching up after $service failed", async (outage) => {
+  const { aws, admin, connectClient } = await startBroker();
+  const client = await connectClient();
+  let waiting = 0;
+  await client.consume("jobs", () => void waiting--);
+  await client.ready();
+  aws.failService(region, outage.service);
+  for (; waiting < 30; waiting += 1) {
+    await client.send("jobs", "1");
+    await sleep(41_000);
+  }
+  aws.restore(region);
+  const repairedAt = Date.now();
+  while (waiting > 0) {
+    expect(Date.now() - repairedAt).toBeLessThan(outage.maxMs);
+    const { problems, brokers } = await admin.status();
+    if (waiting === 0) break;
+    expect(problems.map(({ message }) => message).join()).toContain("us is catching up");
+    expect(brokers[0]?.catchingUp).toBe(true);
+    await sleep(5_000);
+  }
+  expect((await admin.status()).brokers[0]).not.toHaveProperty("catchingUp");
+  await sleep(8 * minuteMs);
+  expect((await admin.status()).problems).toEqual([]);
+});
