@@ -13,11 +13,12 @@ export type {
   SpanMqFailoverConnection,
 } from "./failover/api.ts";
 export { FailoverError } from "./failover/errors.ts";
+export type { SpanMqEvent, WorkerEvent } from "./lambda/event.ts";
 export {
-  type SpanMqEvent,
   type SpanMqMiddleware,
   type SpanMqMiddlewareOptions,
   spanmqMiddleware,
+  workerMiddleware,
 } from "./lambda/middleware.ts";
 export { type OnceInLambdaOptions, onceInLambda } from "./once/lambda.ts";
 export { type Identified, type Once, type OnceOptions, type OnceStore, once } from "./once/once.ts";

@@ -1,8 +1,5 @@
-import { parseQueueArn } from "../../aws/shared/addresses.ts";
-import { changeVisibility } from "../../aws/sqs/visibility.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { Message } from "../../core/message/message.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
@@ -11,28 +8,28 @@ import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { matchesSubscriber } from "../../core/presence/subscriber-filter.ts";
 import { isExpired } from "../../core/routing/expiry.ts";
 import { type ConsumedStay, inSubscription } from "../../core/standby/client/receipts.ts";
-import { deadLetterExpired, toOutcome } from "../consumer/consumer.ts";
+import { deadLetterExpired } from "../consumer/consumer.ts";
 import { returnToDemoted } from "../consumer/expired.ts";
-import type { MessageHandler } from "../consumer/handler.ts";
-import { type SpanMqMessage, toReceivedMessage } from "../consumer/message.ts";
+import { BatchFailure, unwrapVerdict, type Verdict } from "../consumer/outcome.ts";
 import type { Outcome } from "../consumer/poll.ts";
 import {
+  type Delivery,
   deadLetterFailed,
   deadLetterPostponed,
   deadLetterUnrecoverable,
 } from "../consumer/redelivery.ts";
 import { isUnrecoverable } from "../consumer/unrecoverable.ts";
-import { downloadBody } from "../large/download.ts";
-import { type OnceOptions, once } from "../once/once.ts";
-import { runHandler } from "../shared/closing.ts";
+import type { OnceOptions } from "../once/once.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { isExhausted, isLastReceive, unsafeBatchError } from "./last-receive.ts";
 import { decodeEventRecord, type EventRecord } from "./records.ts";
+import type { SourceQueues } from "./source-queues.ts";
 
 /** The records of one invocation, and how far they have been handled. */
 export interface Batch {
   readonly context: ConnectionContext;
+  readonly queues: SourceQueues;
   readonly onceOptions: OnceOptions | undefined;
   /** Reports a message that asks for a delay, but went past the broker. */
   readonly checkBypass: (message: Message) => void;
@@ -40,60 +37,71 @@ export interface Batch {
   readonly pending: Set<EventRecord>;
   /** The messages that the handler has acknowledged, by SQS message id. */
   readonly handled: Map<string, ConsumedStay>;
-  /** The invocation has responded, so no further handler may start. */
-  isClosed: boolean;
+  /** Aborts when time runs out or the function fails. No handler starts or counts after that. */
+  readonly closed: AbortController;
+  /** `once` will skip the handled messages if they are redelivered. */
+  hasRecordedIds?: true;
+}
+
+/** The records with one `orderKey` that have yet to run in this invocation. */
+export type Group = EventRecord[];
+
+/** The first record of a group, decoded and fit for the handler. */
+export interface Admitted {
+  readonly group: Group;
+  readonly record: EventRecord;
+  readonly delivery: Delivery;
+  readonly stay: ConsumedStay;
+  /** The scope of `once`. */
+  readonly scope: string;
 }
 
 /** `exhausted`: the record failed on its last receive, and the broker has accepted its report. */
 type RecordOutcome = Outcome | "exhausted";
 
-/** SQS hides a message for at most 12 hours from its receipt, and a function runs for 15 minutes. */
-const maxDelaySeconds = 12 * 3_600 - 900;
 /** A FIFO message cannot be sent back in order, so the broker has to receive it from the queue. */
 const fifoDemotionAdvice =
   ", and disable this function's event source, because it keeps the broker from moving them";
 
-/**
- * Runs records concurrently, except that a FIFO group runs in order. The group stops at a failed
- * record, unless SQS will not deliver that record again.
- */
-export async function processBatch(batch: Batch, handler: MessageHandler): Promise<void> {
-  const groups = groupBy([...batch.pending], ({ orderKey }) => orderKey);
-  await runHandler(
-    () => Promise.all([...groups.values()].map((group) => processGroup(batch, group, handler))),
-    new AbortController().signal,
-    batch.context.awsOptions,
-  );
+/** Returns a group's next record if the handler should see it, and otherwise finishes it. */
+export async function admitNext(batch: Batch, group: Group): Promise<Admitted | undefined> {
+  const [record] = group;
+  if (!record || batch.closed.signal.aborted) return undefined;
+  const result = await admit(batch, group, record).catch((error: Error): Outcome => {
+    batch.context.onProblem(error);
+    return "retry";
+  });
+  if (typeof result === "object" && "delivery" in result) return result;
+  await advance(batch, group, result);
+  return undefined;
 }
 
-async function processGroup(
-  batch: Batch,
-  records: readonly EventRecord[],
-  handler: MessageHandler,
+/** Finishes a record as its handler has decided, unless that decision comes too late. */
+export async function settle(batch: Batch, admitted: Admitted, verdict: Verdict): Promise<void> {
+  if (batch.closed.signal.aborted) return;
+  await advance(batch, admitted.group, await applyVerdict(batch, admitted, verdict));
+}
+
+/** A group stops at a failed record, unless SQS will not deliver that record again. */
+async function advance(
+  { context, queues, pending }: Batch,
+  group: Group,
+  outcome: RecordOutcome,
 ): Promise<void> {
-  for (const [index, record] of records.entries()) {
-    if (batch.isClosed) return;
-    const outcome = await processRecord(batch, record, handler).catch((error: Error): Outcome => {
-      batch.context.onProblem(error);
-      return "retry";
-    });
-    const blocksOthers = isFifoName(record.sourceArn) && index < records.length - 1;
-    if (outcome === "exhausted" && blocksOthers) batch.context.onProblem(unsafeBatchError(record));
-    if (outcome === "acknowledge" || outcome === "exhausted") {
-      batch.pending.delete(record);
-      continue;
-    }
-    if (blocksOthers && (await isLastReceive(batch.context, record))) continue;
-    if (outcome !== "retry") await delay(batch.context, records.slice(index), outcome.later);
+  const record = group.shift() as EventRecord;
+  const blocksOthers = isFifoName(record.sourceArn) && group.length > 0;
+  if (outcome === "exhausted" && blocksOthers) context.onProblem(unsafeBatchError(record));
+  if (outcome === "acknowledge" || outcome === "exhausted") {
+    pending.delete(record);
     return;
   }
+  if (blocksOthers && (await isLastReceive(context, record, queues))) return;
+  const unhandled = [record, ...group.splice(0)];
+  if (outcome !== "retry")
+    await Promise.all(unhandled.map((each) => queues.delay(each, outcome.later)));
 }
 
-async function processRecord(
-  batch: Batch,
-  record: EventRecord,
-  handler: MessageHandler,
-): Promise<RecordOutcome> {
+async function admit(batch: Batch, group: Group, record: EventRecord): Promise<Admitted | Outcome> {
   const { context, onceOptions, checkBypass, handled } = batch;
   const { transport, sourceArn } = record;
   const message = decodeEventRecord(context, record);
@@ -117,17 +125,20 @@ async function processRecord(
   const scope =
     onceOptions?.scope ?? (message.destination.kind === "queue" ? destination : sourceArn);
   const delivery = { context, spec, record: transport, message };
+  return { group, record, delivery, stay, scope };
+}
+
+async function applyVerdict(
+  { context, queues, handled, closed }: Batch,
+  { record, delivery, stay }: Admitted,
+  verdict: Verdict,
+): Promise<RecordOutcome> {
+  const { message, record: transport } = delivery;
   // Once the function has responded, the record is left to SQS's redrive.
   const mustDeadLetter = async (): Promise<boolean> =>
-    (await isExhausted(delivery, record)) && !batch.isClosed;
+    (await isExhausted(delivery, record, queues)) && !closed.signal.aborted;
   try {
-    const received = toReceivedMessage(
-      await downloadBody(context, message),
-      transport.receiveCount,
-    );
-    const outcome = onceOptions
-      ? await runOnce(handler, received, { ...onceOptions, scope })
-      : toOutcome(await handler(received));
+    const outcome = unwrapVerdict(verdict);
     if (outcome === "acknowledge") handled.set(transport.id, stay);
     else if (await mustDeadLetter()) return toRecordOutcome(await deadLetterPostponed(delivery));
     return outcome;
@@ -135,13 +146,14 @@ async function processRecord(
     if (isUnrecoverable(cause, message.id)) return deadLetterUnrecoverable(delivery, cause);
     if (await mustDeadLetter())
       return toRecordOutcome(await deadLetterFailed(delivery, transport.receiveCount, cause));
+    const destination = toDestinationKey(message.destination);
     const text = `message ${message.id} of ${destination} failed and will be redelivered`;
-    const error = new SpanMqError(text, { code: "HANDLER_FAILED", cause });
+    if (cause instanceof BatchFailure) cause.reportOnce(context.onProblem);
+    else context.onProblem(new SpanMqError(text, { code: "HANDLER_FAILED", cause }));
     const policies = context.config.destinationPolicies ?? [];
     const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
     // An SNS event has no receipt, and Lambda decides when to retry it.
-    if (!redeliveryPolicy || !record.receipt) throw error;
-    context.onProblem(error);
+    if (!redeliveryPolicy || !record.receipt) return "retry";
     return { later: getRedeliveryDelayMs(redeliveryPolicy, transport.receiveCount, Math.random()) };
   }
 }
@@ -162,35 +174,4 @@ export function describeConsumer(
       queue && addresses.queueOf({ to: "own-queue", queue }).arn === sourceArn,
   );
   return { id: "lambda", destination, priority: 0, ...declared };
-}
-
-async function runOnce(
-  handler: MessageHandler,
-  message: SpanMqMessage,
-  options: OnceOptions,
-): Promise<Outcome> {
-  let postponement: Outcome | undefined;
-  const handleOnce = once(async () => {
-    const outcome = toOutcome(await handler(message));
-    if (outcome === "acknowledge") return;
-    postponement = outcome;
-    // Throwing makes `once` forget the message, so that its redelivery is not a duplicate.
-    throw new Error("the handler postponed the message");
-  }, options);
-  try {
-    return toOutcome(await handleOnce(message));
-  } catch (error) {
-    if (postponement) return postponement;
-    throw error;
-  }
-}
-
-async function delay(
-  { sqs }: ConnectionContext,
-  records: readonly EventRecord[],
-  delayMs: number,
-): Promise<void> {
-  const seconds = Math.min(Math.max(0, Math.ceil(delayMs / 1_000)), maxDelaySeconds);
-  const changes = records.flatMap(({ receipt }) => (receipt ? [{ receipt, seconds }] : []));
-  await changeVisibility(sqs, parseQueueArn(records[0]?.sourceArn ?? "").url, changes);
 }

@@ -1,10 +1,9 @@
-import { parseQueueArn } from "../../aws/shared/addresses.ts";
-import { readReceiveLimit, readRedrivePolicy } from "../../aws/sqs/receive-limit.ts";
 import { findSqsRedrive } from "../../core/config/redelivery.ts";
 import type { Delivery } from "../consumer/redelivery.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { EventRecord } from "./records.ts";
+import type { SourceQueues } from "./source-queues.ts";
 
 /**
  * Whether SQS will move a failed record to the broker's exhausted queue, from which it would be
@@ -14,14 +13,15 @@ import type { EventRecord } from "./records.ts";
 export async function isExhausted(
   { context, spec, message }: Delivery,
   { sourceArn, transport, receipt }: EventRecord,
+  queues: SourceQueues,
 ): Promise<boolean> {
-  const { config, addresses, sqs, onProblem } = context;
+  const { config, addresses, onProblem } = context;
   const redrive = findSqsRedrive(config, spec);
   if (!redrive || receipt === undefined || transport.receiveCount < redrive.maxReceiveCount)
     return false;
   const exhaustedArn = addresses.own.queueArn(addresses.own.exhaustedQueue(redrive.name));
   try {
-    const policy = await readRedrivePolicy(sqs, parseQueueArn(sourceArn).url);
+    const policy = await queues.readRedrivePolicy(sourceArn);
     return (
       policy?.deadLetterTargetArn === exhaustedArn &&
       transport.receiveCount >= policy.maxReceiveCount
@@ -41,12 +41,13 @@ export async function isExhausted(
  * Never rejects.
  */
 export async function isLastReceive(
-  { sqs, onProblem }: ConnectionContext,
+  { onProblem }: ConnectionContext,
   record: EventRecord,
+  queues: SourceQueues,
 ): Promise<boolean> {
   const { sourceArn, transport } = record;
   try {
-    const limit = await readReceiveLimit(sqs, parseQueueArn(sourceArn).url);
+    const limit = (await queues.readRedrivePolicy(sourceArn))?.maxReceiveCount;
     if (limit === undefined || transport.receiveCount < limit) return false;
     onProblem(unsafeBatchError(record));
     return true;

@@ -1,17 +1,18 @@
-import type { Context, SNSEvent, SQSBatchResponse, SQSEvent } from "aws-lambda";
+import type { Context, SQSBatchResponse } from "aws-lambda";
 import { connectionId } from "../../core/ids.ts";
-import type { Handler, MessageHandler } from "../consumer/handler.ts";
+import type { BatchHandler } from "../consumer/handler.ts";
 import type { SpanMqMessage } from "../consumer/message.ts";
 import {
-  applySchema,
   checkSchema,
   type MessageFor,
   type StandardSchema,
+  type WorkerMessageFor,
 } from "../consumer/schema.ts";
 import { type OnceOptions, once } from "../once/once.ts";
 import { isDynamoStore, memoryStore } from "../once/stores.ts";
 import { openContext } from "../open-context.ts";
 import { createBypassChecker } from "../shared/broker-properties.ts";
+import { runHandler } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { withDefaultBroker } from "../shared/default-broker.ts";
 import {
@@ -22,11 +23,15 @@ import {
   SpanMqError,
 } from "../shared/errors.ts";
 import type { BrokerOptions } from "../shared/options.ts";
-import { traceHandler } from "../tracing/spans.ts";
-import { type Batch, processBatch } from "./batch.ts";
+import { checkInteger } from "../shared/validation.ts";
+import { createSharedController, withDeadline } from "../shared/waiting.ts";
+import type { Batch } from "./batch.ts";
+import { consumeEach, consumeTogether } from "./consume.ts";
+import type { SpanMqEvent, WorkerEvent } from "./event.ts";
 import { sendReceiptsOnReturn } from "./receipts.ts";
 import { readEventRecords } from "./records.ts";
 import { createSourceCheck } from "./source-check.ts";
+import { createSourceQueues } from "./source-queues.ts";
 import { findTestBroker } from "./test-broker.ts";
 
 export interface SpanMqMiddlewareOptions<Schema = StandardSchema | undefined>
@@ -35,41 +40,51 @@ export interface SpanMqMiddlewareOptions<Schema = StandardSchema | undefined>
   readonly schema?: Schema;
   /** Skips messages that were already handled. @default every delivery runs the handler */
   readonly once?: OnceOptions;
+  /**
+   * How long before the function's timeout the handlers are aborted. The function has this time to
+   * run its code after `consume`, and to acknowledge the finished messages.
+   * @default 500, or a quarter of the remaining time if that is less
+   */
+  readonly timeoutMarginMs?: number;
   /** Receives the error of each failed message. @default a warning in the function's log */
   readonly onProblem?: (problem: Error) => void;
 }
 
-/** The event that a function receives behind `spanmqMiddleware`. */
-export type SpanMqEvent<Message extends SpanMqMessage = SpanMqMessage> = (SQSEvent | SNSEvent) & {
-  /** Runs `handler` for each decoded message. A message whose handler throws is redelivered. */
-  consume(handler: Handler<Message>): Promise<void>;
-};
-
 /** The part of middy's request that is used here, so that the package does not depend on middy. */
-interface MiddyRequest<Message extends SpanMqMessage> {
-  event: SpanMqEvent<Message>;
+interface MiddyRequest<Event> {
+  event: Event;
   readonly context?: object;
   response: unknown;
   readonly error: Error | null | undefined;
 }
 
-export interface SpanMqMiddleware<Message extends SpanMqMessage = SpanMqMessage> {
-  before(request: MiddyRequest<Message>): Promise<void>;
-  after(request: MiddyRequest<Message>): Promise<void>;
-  onError(request: MiddyRequest<Message>): Promise<void>;
+export interface SpanMqMiddleware<
+  Message extends SpanMqMessage = SpanMqMessage,
+  Event = SpanMqEvent<Message>,
+> {
+  before(request: MiddyRequest<Event>): Promise<void>;
+  after(request: MiddyRequest<Event>): Promise<void>;
+  onError(request: MiddyRequest<Event>): Promise<void>;
 }
 
 interface Invocation extends Batch {
-  /** Set once the function has called `consume`. */
+  readonly getRemainingMs: () => number;
+  /** Set once the function has called `consume` or `consumeBatch`. */
   running?: Promise<void>;
   isFinished?: true;
 }
+
+const defaultTimeoutMarginMs = 500;
+const maxTimerMs = 2 ** 31 - 1;
+const maxReportedIds = 100;
 
 /**
  * Creates a middy middleware for SQS and SNS events. It adds `consume` to the event, and responds
  * with the messages that were not handled. An SQS event source must set `reportBatchItemFailures`,
  * or Lambda deletes those too. `addConsumer` sets that, the permissions, and the environment
  * variables from which `network` and `broker` default.
+ *
+ * @see workerMiddleware for `event.consumeBatch` and `signal` in TypeScript.
  *
  * @example
  * export const handler = middy()
@@ -86,10 +101,27 @@ export function spanmqMiddleware<Schema extends StandardSchema | undefined = und
 export function spanmqMiddleware<Schema extends StandardSchema | undefined = undefined>(
   options: Partial<SpanMqMiddlewareOptions<Schema>> = {},
 ): SpanMqMiddleware<MessageFor<Schema>> {
+  return workerMiddleware(options) as SpanMqMiddleware<MessageFor<Schema>>;
+}
+
+/**
+ * The same middleware as `spanmqMiddleware`, whose types also have `event.consumeBatch` and each
+ * message's `signal`. Middy demands the event's type from a function's callers too, so
+ * `spanmqMiddleware` keeps the type that their test events have.
+ *
+ * @example
+ * export const handler = middy()
+ *   .use(workerMiddleware())
+ *   .handler((event) => event.consumeBatch((messages) => insertAll(messages)));
+ */
+export function workerMiddleware<Schema extends StandardSchema | undefined = undefined>(
+  options: Partial<SpanMqMiddlewareOptions<Schema>> = {},
+): SpanMqMiddleware<WorkerMessageFor<Schema>, WorkerEvent<WorkerMessageFor<Schema>>> {
   requireOptions("spanmqMiddleware", options);
   // Reports invalid options when the function starts, rather than on each message.
   if (options.once) once(() => {}, options.once);
   checkSchema(options.schema);
+  checkInteger("timeoutMarginMs", options.timeoutMarginMs, 0);
   const loadSetup = createSetupLoader(options);
   const checkSource = createSourceCheck();
   const invocations = new WeakMap<object, Invocation>();
@@ -98,11 +130,21 @@ export function spanmqMiddleware<Schema extends StandardSchema | undefined = und
       const pending = new Set(readEventRecords(request.event));
       const setup = await loadSetup(request.event);
       for (const record of pending) checkSource(setup.context, record);
-      const invocation = { ...setup, pending, handled: new Map(), isClosed: false };
+      const lambda = request.context as Partial<Context> | undefined;
+      const invocation: Invocation = {
+        ...setup,
+        queues: createSourceQueues(setup.context.sqs),
+        pending,
+        handled: new Map(),
+        closed: createSharedController(),
+        getRemainingMs: () => lambda?.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY,
+      };
       invocations.set(request, invocation);
       request.event = {
         ...request.event,
-        consume: (handler) => consume(invocation, applySchema(handler, options.schema)),
+        consume: (handler) => start(invocation, consumeEach, handler, options),
+        consumeBatch: (handler) =>
+          start(invocation, consumeTogether, handler as BatchHandler, options),
       };
     },
 
@@ -116,35 +158,79 @@ export function spanmqMiddleware<Schema extends StandardSchema | undefined = und
       respond(request, invocation);
     },
 
-    // Only a timeout keeps the finished messages. After any other error, such as a failed commit of
-    // the whole batch, the invocation fails and all its messages are redelivered.
+    // Only middy's timeout keeps the finished messages. After any other error, such as a failed
+    // commit of the whole batch, the invocation fails and all its messages are redelivered.
     async onError(request) {
       const invocation = invocations.get(request);
       if (!invocation) return;
-      invocation.isClosed = true;
       const wasInterrupted = request.error?.name === "TimeoutError" && !invocation.isFinished;
-      if (!wasInterrupted || hasFailedSnsRecord(invocation)) return;
-      const text = `the function timed out: ${invocation.pending.size} messages will be redelivered`;
-      invocation.context.onProblem(new SpanMqError(text, { code: "TIMEOUT" }));
-      respond(request, invocation);
+      if (wasInterrupted && !hasFailedSnsRecord(invocation)) {
+        timeOut(invocation);
+        respond(request, invocation);
+        return;
+      }
+      invocation.closed.abort(request.error);
+      reportRecordedIds(invocation, request.error);
     },
   };
 }
 
-function respond(request: Omit<MiddyRequest<never>, "event">, batch: Batch): void {
-  const lambda = request.context as Partial<Context> | undefined;
-  const getRemainingMs = () => lambda?.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY;
-  request.response = sendReceiptsOnReturn(toBatchResponse(batch), batch, getRemainingMs);
+function respond(request: MiddyRequest<unknown>, invocation: Invocation): void {
+  const response = toBatchResponse(invocation);
+  request.response = sendReceiptsOnReturn(response, invocation, invocation.getRemainingMs);
 }
 
-function consume(invocation: Invocation, handler: MessageHandler): Promise<void> {
+function start<H>(
+  invocation: Invocation,
+  consume: (batch: Batch, handler: H, schema: StandardSchema | undefined) => Promise<void>,
+  handler: H,
+  { schema, timeoutMarginMs }: Partial<SpanMqMiddlewareOptions>,
+): Promise<void> {
   if (typeof handler !== "function" || invocation.running !== undefined)
-    throw invalidArgument("call event.consume once, with a function that handles one message");
-  const traced = traceHandler(invocation.context.config.broker, handler, "invocation");
-  invocation.running = processBatch(invocation, traced).then(() => {
-    invocation.isFinished = true;
-  });
+    throw invalidArgument("call event.consume once, or event.consumeBatch once, with a function");
+  invocation.running = runUntilDeadline(
+    invocation,
+    () => consume(invocation, handler, schema),
+    timeoutMarginMs,
+  );
   return invocation.running;
+}
+
+/**
+ * Middy's own timer leaves only 5 ms for the response. This resolves at the deadline instead of
+ * rejecting, so that the code after `consume` can commit what is about to be acknowledged.
+ */
+async function runUntilDeadline(
+  invocation: Invocation,
+  consume: () => Promise<void>,
+  marginMs: number | undefined,
+): Promise<void> {
+  const remainingMs = invocation.getRemainingMs();
+  const limitMs = remainingMs - (marginMs ?? Math.min(defaultTimeoutMarginMs, remainingMs / 4));
+  const work = runHandler(consume, new AbortController().signal, invocation.context.awsOptions);
+  // A test's context may have no deadline, or one that overflows a timer.
+  if (limitMs > maxTimerMs) await work;
+  else if ((await withDeadline(work, Math.max(0, limitMs), "late")) === "late") timeOut(invocation);
+  invocation.isFinished = true;
+}
+
+function timeOut({ context, pending, closed }: Batch): void {
+  if (closed.signal.aborted) return;
+  const text = `the function timed out: ${pending.size} messages will be redelivered`;
+  const error = new SpanMqError(text, { code: "TIMEOUT" });
+  closed.abort(error);
+  context.onProblem(error);
+}
+
+/** Forgetting the ids instead would repeat what the handlers did, such as payments. */
+function reportRecordedIds({ context, handled, hasRecordedIds }: Batch, cause: unknown): void {
+  if (!hasRecordedIds || handled.size === 0) return;
+  const ids = [...handled.values()].slice(0, maxReportedIds).map(({ id }) => id);
+  const text =
+    `the function failed after once had recorded ${handled.size} messages, so their redelivery ` +
+    "skips them, and work for them outside the handler is lost: do that work inside the handler " +
+    `of event.consumeBatch. The messages include ${ids.join(", ")}`;
+  context.onProblem(new SpanMqError(text, { code: "BATCH_UNSAFE", cause }));
 }
 
 /** SNS events have no partial response. Lambda retries one only if the invocation fails. */

@@ -1,16 +1,21 @@
 import type { SendMessageRequest } from "@aws-sdk/client-sqs";
 import middy from "@middy/core";
 import type { Context } from "aws-lambda";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, type Mock, test, vi } from "vitest";
 import * as z from "zod";
 import { createAddressResolver } from "../../aws/shared/addresses.ts";
 import {
+  type BatchHandler,
   type Handler,
   memoryStore,
   type SpanMqEvent,
   type SpanMqMiddlewareOptions,
   spanmqMiddleware,
   UnrecoverableError,
+  type WorkerEvent,
+  type WorkerMessage,
+  workerMiddleware,
+  once as wrapOnce,
 } from "../../client/index.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
@@ -36,7 +41,7 @@ vi.mock("../../client/open-context.ts", () => ({
     onProblem,
   }),
 }));
-beforeEach(() => void vi.clearAllMocks());
+beforeEach(() => void vi.resetAllMocks());
 
 test("reports only the failed records of a standard queue", async () => {
   const response = await consume([aRecord("a1"), aRecord("a2"), aRecord("a3")], failOn("a2"));
@@ -47,10 +52,10 @@ test("reports only the failed records of a standard queue", async () => {
 describe("a large message", () => {
   const bucket = createAddressResolver(config, sha256).own.bodyBucket;
   const pointTo = (s3Key: string) => JSON.stringify(["", { s3BucketName: bucket.name, s3Key }]);
-  const aLargeRecord = (id: string) => ({
+  const aLargeRecord = (id: string, bytes = 4) => ({
     ...aRecord(id),
     body: pointTo(id),
-    messageAttributes: { ExtendedPayloadSize: { dataType: "Number", stringValue: "4" } },
+    messageAttributes: { ExtendedPayloadSize: { dataType: "Number", stringValue: String(bytes) } },
   });
   beforeEach(async () => {
     bodies.failedBuckets.clear();
@@ -67,6 +72,30 @@ describe("a large message", () => {
     for (const record of [aLargeRecord("a1"), published])
       expect(await consume([record], ({ text }) => void texts.push(text))).toEqual(failures());
     expect(texts).toEqual(["scan", "scan"]);
+  });
+
+  test("counts towards the 32 MiB of a batch", async () => {
+    const records = [16, 16, 1, 100, 1].map((size, index) => ({
+      ...aLargeRecord("a1", size * 2 ** 20),
+      messageId: `m${index}`,
+    }));
+    const handler = vi.fn<BatchHandler>();
+    expect(await consumeBatch(records, handler)).toEqual(failures());
+    expect(listTexts(handler)).toEqual([["scan", "scan"], ["scan"], ["scan"], ["scan"]]);
+  });
+
+  test("is handled beside at most nine others", async () => {
+    const records = Array.from({ length: 25 }, (_, n) => ({
+      ...aLargeRecord("a1"),
+      messageId: `m${n}`,
+    }));
+    const gate = withResolvers<void>();
+    const handler = vi.fn(() => gate.promise);
+    const response = consume(records, handler);
+    await new Promise(setImmediate);
+    expect(handler).toHaveBeenCalledTimes(10);
+    gate.resolve();
+    expect(await response).toEqual(failures());
   });
 
   test("is redelivered alone while S3 is unavailable", async () => {
@@ -179,6 +208,14 @@ describe("the last receive that a redelivery policy permits", () => {
     },
   );
 
+  test("dead-letters a failed batch after one read of the redrive policy", async () => {
+    send.mockResolvedValueOnce(redriveTo(exhaustedArn));
+    const handler = () => Promise.reject(new Error("disk full"));
+    expect(await consumeBatch(onReceive(3, manyRecords(30)), handler)).toEqual(failures());
+    expect(listReports().filter(({ failure }) => failure.includes("disk full"))).toHaveLength(30);
+    expect(send).toHaveBeenCalledTimes(31);
+  });
+
   test("is the first that reads the redrive policy", async () => {
     expect(await consume(onReceive(2, [aRecord("a1")]), failOn("a1"))).toEqual(failures("a1"));
     expect(send.mock.calls).toMatchObject([[{ input: { Entries: [{}] } }]]);
@@ -206,6 +243,7 @@ describe("the last receive that a redelivery policy permits", () => {
     expect(await invoke(onReceive(3, [aRecord("a1")]), run, {}, 10)).toEqual(failures("a1"));
     slow.reject(new Error("too late"));
     await running;
+    await new Promise(setImmediate);
     expect(listReports()).toEqual([]);
   });
 });
@@ -277,6 +315,7 @@ test("acknowledges the finished messages when the function is about to time out"
   expect(await invoke(fifoRecords("a1", "a2", "a3"), run, {}, 10)).toEqual(failures("a2", "a3"));
   slow.resolve();
   await running;
+  await new Promise(setImmediate);
   expect(handler).toHaveBeenCalledTimes(2);
 });
 
@@ -286,6 +325,141 @@ test("fails the whole batch if the function throws after consuming it", async ()
     throw new Error("commit failed");
   };
   await expect(invoke([aRecord("a1")], run)).rejects.toThrow("commit failed");
+});
+
+test.for(["30", null, new Date()])("redelivers and reports { later: %s }", async (later) => {
+  expect(await consume([aRecord("a1")], () => ({ later }))).toEqual(failures("a1"));
+  expect(onProblem.mock.calls).toMatchObject([[{ cause: { code: "INVALID_RESULT" } }]]);
+});
+
+test.for([consume, consumeBatch])("$name postpones ten records per SQS call", async (run) => {
+  await run(manyRecords(200), () => ({ later: 1_000 }));
+  expect(send).toHaveBeenCalledTimes(20);
+});
+
+describe("a hung message", () => {
+  const records = [aRecord("hung"), aRecord("healthy")];
+  const hang = ({ text }: WorkerMessage) => text === "hung" && new Promise(() => {});
+  beforeEach(() => {
+    vi.useFakeTimers();
+    return () => vi.useRealTimers();
+  });
+
+  test.for([
+    [60_000, {}, 59_500],
+    [1_000, {}, 750],
+    [60_000, { timeoutMarginMs: 5_000 }, 55_000],
+  ] as const)("with %d ms and %j, fails alone after %d ms", async ([totalMs, options, limitMs]) => {
+    const [handler, commit] = [vi.fn(hang), vi.fn()];
+    const response = invoke(
+      records,
+      (event) => event.consume(handler).then(commit),
+      options,
+      totalMs,
+    );
+    await vi.advanceTimersByTimeAsync(limitMs - 1);
+    const signal = handler.mock.calls[0]?.[0].signal;
+    expect(signal?.aborted).toBe(false);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(commit).toHaveBeenCalled();
+    expect(await response).toEqual(failures("hung"));
+    expect(signal?.reason).toMatchObject({ code: "TIMEOUT" });
+    expect(onProblem.mock.calls).toEqual([[signal?.reason]]);
+  });
+
+  test.for(["consume", "consumeBatch"] as const)(
+    "is neither acknowledged nor recorded if the handler of %s returns on the abort",
+    async (method) => {
+      const once = { store: memoryStore(), handlerTimeout: 60_000 };
+      const handler = vi.fn().mockImplementationOnce((input) => {
+        const [{ signal }] = [input].flat();
+        return new Promise((resolve) => signal.addEventListener("abort", resolve));
+      });
+      const run = () => invoke([aRecord("hung")], (event) => event[method](handler), { once });
+      const first = run();
+      await vi.advanceTimersByTimeAsync(59_500);
+      expect([await first, await run()]).toEqual([failures("hung"), failures()]);
+      expect(handler).toHaveBeenCalledTimes(2);
+    },
+  );
+
+  test("fails alone if middy's timer is set to come first", async () => {
+    const response = middy({ timeoutEarlyInMillis: 59_999 })
+      .use(workerMiddleware({ network: "orders", broker: "us" }))
+      .handler((event) => event.consume(hang))(
+      { Records: records } as WorkerEvent,
+      { getRemainingTimeInMillis: () => 60_000 } as Context,
+    );
+    expect(await response).toEqual(failures("hung"));
+  });
+});
+
+test.for(["the middleware's", "the handler's"])(
+  "reports a failed commit after %s once",
+  async (kind) => {
+    const once = { store: memoryStore(), handlerTimeout: 60_000 };
+    const isWrapped = kind === "the handler's";
+    const cause = new Error("commit failed");
+    const run = async (event: SpanMqEvent) => {
+      await event.consume(isWrapped ? wrapOnce(() => {}, once) : () => {});
+      throw cause;
+    };
+    await expect(invoke([aRecord("a1")], run, isWrapped ? {} : { once })).rejects.toBe(cause);
+    expect(onProblem.mock.calls).toMatchObject([
+      [{ code: "BATCH_UNSAFE", message: expect.stringMatching(/event.consumeBatch.* a1$/), cause }],
+    ]);
+  },
+);
+
+describe("consumeBatch", () => {
+  test.for<[string, BatchHandler, string[]]>([
+    ["returns", () => {}, []],
+    ["returns a failed message", failInBatch("m1"), ["m1"]],
+    ["returns ids as failed", () => ({ failed: ["m1"] }), ["m0", "m1", "m2"]],
+    ["throws", () => Promise.reject(new UnrecoverableError("no")), ["m0", "m1", "m2"]],
+  ])("retries the right messages of a handler that %s", async ([, handler, ids]) => {
+    expect(await consumeBatch(manyRecords(3), handler)).toEqual(failures(...ids));
+    expect(onProblem).toHaveBeenCalledTimes(Math.min(ids.length, 1));
+  });
+
+  test("passes at most 1,000 messages per call", async () => {
+    const handler = vi.fn(failInBatch("m1000"));
+    expect(await consumeBatch(manyRecords(1_002), handler)).toEqual(failures("m1000"));
+    expect(listTexts(handler).map(({ length }) => length)).toEqual([1_000, 2]);
+  });
+
+  test("passes a FIFO message only after its predecessor has succeeded", async () => {
+    const handler = vi.fn(failInBatch("a2"));
+    const records = fifoRecords("a1", "a2", "a3", "b1", "b2", "b3");
+    expect(await consumeBatch(records, handler)).toEqual(failures("a2", "a3"));
+    expect(listTexts(handler)).toEqual([["a1", "b1"], ["a2", "b2"], ["b3"]]);
+  });
+
+  test("leaves out invalid, expired and unreadable messages", async () => {
+    const expired = aRecord("2", { v: 1, timestamp: 1, expiration: 2 });
+    const records = [aRecord("x"), aRecord("1"), expired, aRecord("3", { v: 99, min: 99 })];
+    const handler = vi.fn();
+    expect(await consumeBatch(records, handler, { schema: z.number() })).toEqual(failures("3"));
+    expect(handler.mock.calls).toMatchObject([[[{ data: 1 }]]]);
+    expect(send).toHaveBeenCalledTimes(2);
+  });
+
+  test("with once, records only the messages that the handler has committed", async () => {
+    const once = { store: memoryStore(), handlerTimeout: 60_000 };
+    const handler = vi
+      .fn<BatchHandler>()
+      .mockRejectedValueOnce(new Error("commit failed"))
+      .mockImplementationOnce(failInBatch("m1"));
+    for (const ids of [["m0", "m1"], ["m1"], [], []])
+      expect(await consumeBatch(manyRecords(2), handler, { once })).toEqual(failures(...ids));
+    expect(listTexts(handler)).toEqual([["m0", "m1"], ["m0", "m1"], ["m1"]]);
+  });
+
+  test("fails the invocation for a failed SNS message", async () => {
+    await expect(consumeBatch([anSnsRecord("x")], failInBatch("1.08"))).rejects.toThrow(
+      "not handled",
+    );
+  });
 });
 
 test("explains a missing consume call and an event from another service", async () => {
@@ -338,15 +512,31 @@ function consume(records: object[], handler: Handler, options?: Options): Promis
   return invoke(records, (event) => event.consume(handler), options);
 }
 
+function consumeBatch(records: object[], handler: BatchHandler, options?: Options) {
+  return invoke(records, (event) => event.consumeBatch(handler), options);
+}
+
+function manyRecords(length: number): object[] {
+  return Array.from({ length }, (_, index) => aRecord(`m${index}`));
+}
+
+function listTexts(handler: Mock<BatchHandler>): string[][] {
+  return handler.mock.calls.map(([messages]) => messages.map(({ text }) => text));
+}
+
+function failInBatch(failing: string): BatchHandler {
+  return (messages) => ({ failed: messages.filter(({ text }) => text === failing) });
+}
+
 async function invoke(
   Records: object[],
-  run: (event: SpanMqEvent) => Promise<void>,
+  run: (event: WorkerEvent) => Promise<void>,
   options: Options = {},
   remainingMs = 60_000,
 ): Promise<unknown> {
   const handler = middy()
     .use(spanmqMiddleware({ network: "orders", broker: "us", ...options }))
-    .handler((event) => run(event));
+    .handler((event) => run(event as WorkerEvent));
   return handler(
     { Records } as SpanMqEvent,
     { getRemainingTimeInMillis: () => remainingMs } as Context,

@@ -8,6 +8,7 @@ import {
   type SpanMqMiddlewareOptions,
   spanmqMiddleware,
   UnrecoverableError,
+  workerMiddleware,
 } from "../../client/index.ts";
 import { createQueueEvent, createTopicEvent, invokeHandler } from "../../local/index.ts";
 
@@ -45,6 +46,22 @@ test("queue and topic events carry the body and the send options", async () => {
     [{ ...fields, destination: "topic://prices" }],
   ]);
   expect(Array.from(handler.mock.lastCall?.[0].bytes)).toEqual([0, 255]);
+});
+
+test("invokes a batch handler with typed data", async () => {
+  const handler = middy()
+    .use(workerMiddleware({ env, schema: z.number(), onProblem: () => {} }))
+    .handler((event) =>
+      event.consumeBatch((all) => ({ failed: all.filter(({ data }) => data < 0) })),
+    );
+  const event = createQueueEvent(
+    "rows",
+    ["1", "-1", "x"].map((body) => ({ id: body, body })),
+  );
+  expect(await invokeHandler(handler, event)).toMatchObject({
+    retried: ["-1"],
+    deadLetters: [{ body: "x" }],
+  });
 });
 
 test("reports retried and dead-lettered messages", async () => {

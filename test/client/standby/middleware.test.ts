@@ -2,7 +2,12 @@ import middy from "@middy/core";
 import type { Context } from "aws-lambda";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createAddressResolver } from "../../../aws/shared/addresses.ts";
-import { type Handler, type SpanMqEvent, spanmqMiddleware } from "../../../client/index.ts";
+import {
+  type Handler,
+  type SpanMqEvent,
+  spanmqMiddleware,
+  workerMiddleware,
+} from "../../../client/index.ts";
 import { aBrokerConfig } from "../../support/broker-config.ts";
 import { sha256 } from "../../support/hash.ts";
 import { networkOf, pair } from "../../support/simulator/topologies.ts";
@@ -37,6 +42,14 @@ afterEach(() => void vi.useRealTimers());
 test("sends the receipts of acknowledged records before it responds", async () => {
   const response = await createFunction()(eventOf("a1", "a2", "a3"), context);
   expect(JSON.stringify(response)).toBe(JSON.stringify(failures("a2")));
+  expect([standby.calls, standby.receipts.length]).toEqual([1, 2]);
+});
+
+test("sends no receipt for the failed messages of a batch", async () => {
+  const handler = middy()
+    .use(workerMiddleware({ network: "test", broker: "a" }))
+    .handler((event) => event.consumeBatch(([first]) => ({ failed: [first] })));
+  expect(await handler(eventOf("a1", "a2", "a3") as never, context)).toEqual(failures("a1"));
   expect([standby.calls, standby.receipts.length]).toEqual([1, 2]);
 });
 

@@ -1,0 +1,137 @@
+// Calls the application's handler for an invocation's records, one by one or together.
+
+import pLimit from "p-limit";
+import { groupBy } from "../../core/group-by.ts";
+import { readWirePointer } from "../../core/message/pointer.ts";
+import type { BatchHandler, Handler } from "../consumer/handler.ts";
+import { toReceivedMessage } from "../consumer/message.ts";
+import { runBatch, toOutcome, type Verdict } from "../consumer/outcome.ts";
+import { applySchema, type StandardSchema } from "../consumer/schema.ts";
+import { type WorkerMessage, withSignal } from "../consumer/signal.ts";
+import { downloadBody } from "../large/download.ts";
+import { type Once, once } from "../once/once.ts";
+import { traceHandler } from "../tracing/spans.ts";
+import { type Admitted, admitNext, type Batch, type Group, settle } from "./batch.ts";
+
+interface Validated extends Admitted {
+  readonly received: WorkerMessage;
+}
+
+/** Lambda limits an event to 6 MB, but that does not count the bodies in S3. */
+const maxConcurrentLargeMessages = 10;
+const maxDownloadBytesPerCall = 32 * 1_024 * 1_024;
+const maxMessagesPerCall = 1_000;
+
+/** Runs records concurrently, except that a FIFO group runs in order. */
+export async function consumeEach(
+  batch: Batch,
+  handler: Handler<never>,
+  schema: StandardSchema | undefined,
+): Promise<void> {
+  const traced = traceHandler(
+    batch.context.config.broker,
+    applySchema(handler, schema),
+    "invocation",
+  );
+  const limitLarge = pLimit(maxConcurrentLargeMessages);
+
+  async function consumeNext(group: Group): Promise<void> {
+    const admitted = await admitNext(batch, group);
+    if (!admitted) return;
+    const verdict = await receive(batch, admitted)
+      .then(guardHandler<WorkerMessage>(batch, traced, admitted.scope))
+      .then(toOutcome)
+      .catch((error: unknown) => ({ error }));
+    await settle(batch, admitted, verdict);
+  }
+
+  await Promise.all(
+    listGroups(batch).map(async (group) => {
+      while (group.length > 0 && !batch.closed.signal.aborted)
+        await (countDownloadBytes(group) > 0 ? limitLarge(consumeNext, group) : consumeNext(group));
+    }),
+  );
+}
+
+/**
+ * Each call gets only the next record of each group. A FIFO group therefore keeps its order,
+ * whichever messages the handler returns as failed.
+ */
+export async function consumeTogether(
+  batch: Batch,
+  handler: BatchHandler,
+  schema: StandardSchema | undefined,
+): Promise<void> {
+  const validate = applySchema((message) => message, schema);
+
+  async function validateNext(group: Group): Promise<Validated[]> {
+    const admitted = await admitNext(batch, group);
+    if (!admitted) return [];
+    try {
+      const received = (await validate(await receive(batch, admitted))) as WorkerMessage;
+      return [{ ...admitted, received }];
+    } catch (error) {
+      await settle(batch, admitted, { error });
+      return [];
+    }
+  }
+
+  const waiting = listGroups(batch);
+  while (waiting.length > 0 && !batch.closed.signal.aborted) {
+    const groups = waiting.splice(0, countGroupsForCall(waiting));
+    const valid = (await Promise.all(groups.map(validateNext))).flat();
+    for (const [scope, entries] of groupBy(valid, (entry) => entry.scope)) {
+      const messages = entries.map(({ received }) => received);
+      const verdicts = await runBatch(guardHandler(batch, handler, scope), messages);
+      await Promise.all(
+        entries.map((entry, index) => settle(batch, entry, verdicts[index] as Verdict)),
+      );
+    }
+    waiting.push(...groups.filter((group) => group.length > 0));
+  }
+}
+
+function listGroups({ pending }: Batch): Group[] {
+  return [...groupBy([...pending], ({ orderKey }) => orderKey).values()];
+}
+
+/** A message above the byte limit gets a call of its own. */
+function countGroupsForCall(groups: readonly Group[]): number {
+  let bytes = 0;
+  for (const [count, group] of groups.entries()) {
+    bytes += countDownloadBytes(group);
+    if (count === maxMessagesPerCall || bytes > maxDownloadBytesPerCall) return Math.max(count, 1);
+  }
+  return groups.length;
+}
+
+function countDownloadBytes([next]: Group): number {
+  return (next && readWirePointer(next.transport)?.bytes) ?? 0;
+}
+
+async function receive({ context, closed }: Batch, { delivery }: Admitted): Promise<WorkerMessage> {
+  const message = await downloadBody(context, delivery.message);
+  return withSignal(toReceivedMessage(message, delivery.record.receiveCount), closed);
+}
+
+/** Applies the deadline and `once`. A late result may be incomplete, so `once` must not record it. */
+function guardHandler<Input extends WorkerMessage | WorkerMessage[]>(
+  batch: Batch,
+  handler: (input: Input) => unknown,
+  scope: string,
+): (input: Input) => Promise<unknown> {
+  const { closed, onceOptions } = batch;
+  async function runInTime(input: Input): Promise<unknown> {
+    closed.signal.throwIfAborted();
+    const result = await handler(input);
+    closed.signal.throwIfAborted();
+    if (onceOptions || isOnceResult(result)) batch.hasRecordedIds = true;
+    return result;
+  }
+  return onceOptions ? once(runInTime, { ...onceOptions, scope }) : runInTime;
+}
+
+/** The application may have wrapped its handler in `once` itself. */
+function isOnceResult(result: unknown): result is Once<unknown> {
+  return typeof result === "object" && result !== null && "ran" in result && "settled" in result;
+}
