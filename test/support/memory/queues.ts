@@ -55,6 +55,8 @@ export interface MemoryQueues {
   /** Adds a visible duplicate of a received message, with the same message id. */
   twin(arn: string, receipt: string): void;
   hasVisible(arn: string): boolean;
+  /** The queues that hold a visible message. */
+  listWithVisible(): ReadonlySet<string>;
   /** The exact counts, for a test's own checks. */
   depth(arn: string): Depth | undefined;
   /** The counts that the product reads, which are up to `depthLagMs` old. */
@@ -174,6 +176,16 @@ export function createMemoryQueues(
     },
 
     hasVisible: (arn) => getMessages(arn)?.some(({ visibleAt }) => visibleAt <= now()) ?? false,
+
+    listWithVisible: () => {
+      const time = now();
+      const arns = new Set<string>();
+      queues.forEach((messages, arn) => {
+        if (messages.length > 0 && messages.some(({ visibleAt }) => visibleAt <= time))
+          arns.add(arn);
+      });
+      return arns;
+    },
 
     depth: (arn) => {
       const all = getMessages(arn);

@@ -10,6 +10,10 @@ export function createAwsError(name: string, message: string): Error {
   return Object.assign(new Error(message), { name, $fault: "client" });
 }
 
+export function toQueueArn({ QueueUrl }: Input, region: string): string {
+  return `arn:aws:sqs:${region}:${QueueUrl.split("/").slice(-2).join(":")}`;
+}
+
 /** The operations of SQS and SNS on the simulator's queues and topics. */
 export function createMessagingOperations({ queues, topics, now }: MemoryCloud) {
   const settings = new Map<string, { Attributes: Input; Tags: Input }>();
@@ -26,8 +30,8 @@ export function createMessagingOperations({ queues, topics, now }: MemoryCloud) 
     return { Subscriptions };
   }
 
-  function findQueue({ QueueUrl }: Input, region: string) {
-    const arn = `arn:aws:sqs:${region}:${QueueUrl.split("/").slice(-2).join(":")}`;
+  function findQueue(input: Input, region: string) {
+    const arn = toQueueArn(input, region);
     if (!queues.exists(arn))
       throw createAwsError("QueueDoesNotExist", "The specified queue does not exist.");
     return { arn, Attributes: {}, Tags: {}, ...settings.get(arn) };

@@ -6,6 +6,7 @@ import type { HandlerModule } from "../../../local/template/resource-type.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { createMemoryCloud } from "../memory/cloud.ts";
 import type { DepthLag } from "../memory/depth-lag.ts";
+import { toQueueArn } from "./messaging.ts";
 import { type FailingService, type OutageMode, Outages } from "./outages.ts";
 import { sleep, startRunningClock } from "./running-clock.ts";
 import { createRunningFunctions, loadEntry } from "./running-functions.ts";
@@ -20,6 +21,7 @@ import { createServices, type Mapping } from "./services.ts";
 import type { Input } from "./tables.ts";
 
 const latencyMs = 5;
+const readPattern = /^(Get|BatchGet|Query|List|Describe|Head|Receive)/;
 const invalidContents = { SenderFault: true, Code: "InvalidMessageContents" };
 
 /**
@@ -27,8 +29,15 @@ const invalidContents = { SenderFault: true, Code: "InvalidMessageContents" };
  *
  * `deployVirtually` runs one function at a time, when the test asks. Here functions, clients,
  * gateways and the admin API all run concurrently, on a virtual clock that advances by itself.
+ *
+ * @param options.instantReads Successful reads take no time. That saves most steps of the clock,
+ *   so it suits runs of many hours.
  */
-export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Call) => void) {
+export function startRunningAccount(
+  depthLag: DepthLag = {},
+  observe?: (call: Call) => void,
+  { instantReads = false } = {},
+) {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", process.env.POWERTOOLS_LOG_LEVEL ?? "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -46,8 +55,8 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
   const throttledFunctions = new Set<string>();
   /** The names of the queues that reject every message as invalid. */
   const rejectingQueues = new Set<string>();
-  /** Each returns a message to one waiting `ReceiveMessage` call, if there is one. */
-  const longPolls = new Set<() => void>();
+  /** The waiting `ReceiveMessage` calls, by queue. Each returns a message, if there is one. */
+  const longPolls = new Map<string, Set<() => void>>();
   const services = createServices(cloud, { ...functions, sources, invokeLater });
   const { perform, receive } = services;
   // The product would retry such a call, and hide the reason for a failed test.
@@ -59,10 +68,11 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
 
   function startDueWork(): number {
     topics.retry();
-    for (const check of longPolls) check();
-    for (const source of sources) {
+    const filled = queues.listWithVisible();
+    for (const arn of filled) for (const check of longPolls.get(arn) ?? []) check();
+    for (const source of filled.size > 0 ? sources : []) {
       const { enabled, queueArn, functionArn } = source;
-      if (enabled && queues.hasVisible(queueArn) && !throttledFunctions.has(functionArn))
+      if (enabled && filled.has(queueArn) && !throttledFunctions.has(functionArn))
         void functions.poll(source, receive);
     }
     return Math.min(queues.nextVisibleAt() ?? Infinity, topics.nextRetryAt() ?? Infinity);
@@ -71,7 +81,9 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
   async function answer(call: Call, limitMs: number, signal?: AbortSignal): Promise<unknown> {
     if (functions.hasCallerTimedOut()) return new Promise(() => {});
     observe?.(call);
-    await sleep(latencyMs, signal);
+    const isInstant = instantReads && readPattern.test(call.operation) && !outages.checkCall(call);
+    if (isInstant) signal?.throwIfAborted();
+    else await sleep(latencyMs, signal);
     const outage = outages.checkCall(call);
     if (outage === "hang") {
       await sleep(limitMs || 60_000, signal);
@@ -95,6 +107,7 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
   async function waitForMessages(call: Call, signal?: AbortSignal): Promise<unknown> {
     const { promise, resolve, reject } = Promise.withResolvers();
     const timer = setTimeout(resolve, 1_000 * call.input.WaitTimeSeconds, {});
+    const arn = toQueueArn(call.input, call.region);
     function check(): void {
       try {
         signal?.throwIfAborted();
@@ -104,9 +117,13 @@ export function startRunningAccount(depthLag: DepthLag = {}, observe?: (call: Ca
         reject(error);
       }
     }
-    longPolls.add(check);
+    const waiting = longPolls.get(arn) ?? new Set();
+    longPolls.set(arn, waiting.add(check));
+    signal?.addEventListener("abort", check);
+    if (!queues.exists(arn)) check();
     return promise.finally(() => {
-      longPolls.delete(check);
+      waiting.delete(check);
+      signal?.removeEventListener("abort", check);
       clearTimeout(timer);
     });
   }

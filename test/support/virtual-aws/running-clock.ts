@@ -2,7 +2,8 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 
-const { setImmediate } = timers;
+const { setImmediate, setTimeout: realSleep } = timers;
+const realAbortAfter = AbortSignal.timeout;
 /** Enough turns of the event loop for a request and its response on a loopback socket. */
 const turnsPerStep = 3;
 
@@ -19,6 +20,10 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
+export function sleepUntil(time: number): Promise<void> {
+  return sleep(Math.max(0, time - Date.now()));
+}
+
 /**
  * Replaces every clock and timer until the test ends. Whenever all code waits, the time jumps to
  * the next timer, so ordinary asynchronous code runs for minutes within milliseconds.
@@ -30,10 +35,10 @@ export function startRunningClock(startDueWork: () => number): void {
     toFake: ["Date", "performance", "setTimeout", "clearTimeout", "setInterval", "clearInterval"],
     now: Date.UTC(2026, 0, 1),
   });
-  vi.spyOn(timers, "setTimeout").mockImplementation((ms, value, options) =>
-    sleep(ms ?? 0, options?.signal).then(() => value),
-  );
-  vi.spyOn(AbortSignal, "timeout").mockImplementation(abortAfter);
+  // A spy would keep the arguments and result of every call.
+  timers.setTimeout = (ms, value, options) =>
+    sleep(ms ?? 0, options?.signal).then(() => value as never);
+  AbortSignal.timeout = abortAfter;
   syncBuiltinESMExports();
   let isRunning = true;
 
@@ -55,6 +60,8 @@ export function startRunningClock(startDueWork: () => number): void {
     await running;
     vi.restoreAllMocks();
     vi.useRealTimers();
+    timers.setTimeout = realSleep;
+    AbortSignal.timeout = realAbortAfter;
     syncBuiltinESMExports();
   });
 }

@@ -3,43 +3,53 @@ import { ConditionalCheckFailedException } from "@aws-sdk/client-dynamodb";
 // biome-ignore lint/suspicious/noExplicitAny: the input of any SDK command
 export type Input = any;
 type Item = Record<string, { S?: string; N?: string }>;
+type Partition = Map<string, Item>;
 
 /** DynamoDB's operations in memory, with the expressions that SpanMQ uses. */
 export function createTableOperations() {
-  const tables = new Map<string, Map<string, Item>>();
-  const getTable = (name: string) => tables.get(name) as Map<string, Item>;
-  const toKey = ({ pk, sk, claim }: Item) => claim?.S ?? `${pk?.S} ${sk?.S}`;
+  const tables = new Map<string, Map<string | undefined, Partition>>();
+  const toKey = ({ sk, claim }: Item) => claim?.S ?? String(sk?.S);
+
+  function getPartition(tableName: string, { pk }: Item): Partition {
+    const table = tables.get(tableName) as Map<string | undefined, Partition>;
+    if (!table.has(pk?.S)) table.set(pk?.S, new Map());
+    return table.get(pk?.S) as Partition;
+  }
 
   function write(input: Input, change: (item: Item) => Item | undefined) {
-    const [table, key] = [getTable(input.TableName), toKey(input.Key ?? input.Item)];
-    const Item = table.get(key);
+    const partition = getPartition(input.TableName, input.Key ?? input.Item);
+    const key = toKey(input.Key ?? input.Item);
+    const Item = partition.get(key);
     if (!meetsCondition(input, Item ?? {}))
       throw Object.assign(new ConditionalCheckFailedException({ message: "", $metadata: {} }), {
         Item,
       });
     const Attributes = change({ ...Item, ...input.Key });
-    if (Attributes) table.set(key, Attributes);
-    else table.delete(key);
+    if (Attributes) partition.set(key, Attributes);
+    else partition.delete(key);
     return { Attributes };
   }
 
   return {
     CreateTable: ({ TableName }: Input) =>
-      void tables.set(TableName, getTable(TableName) ?? new Map()),
+      void tables.set(TableName, tables.get(TableName) ?? new Map()),
     DescribeTable: ({ TableName }: Input) => ({ Table: { TableId: TableName } }),
-    GetItem: ({ TableName, Key }: Input) => ({ Item: getTable(TableName).get(toKey(Key)) }),
+    GetItem: ({ TableName, Key }: Input) => ({
+      Item: getPartition(TableName, Key).get(toKey(Key)),
+    }),
     BatchGetItem: ({ RequestItems }: Input) => ({
       Responses: Object.fromEntries(
         Object.keys(RequestItems).map((name) => [
           name,
-          RequestItems[name].Keys.flatMap((key: Item) => getTable(name).get(toKey(key)) ?? []),
+          RequestItems[name].Keys.flatMap(
+            (key: Item) => getPartition(name, key).get(toKey(key)) ?? [],
+          ),
         ]),
       ),
     }),
     Query({ TableName, ExpressionAttributeValues: values, ExclusiveStartKey }: Input) {
       const [after, before] = [ExclusiveStartKey?.sk.S, values[":before"]?.S];
-      const Items = [...getTable(TableName).values()]
-        .filter(({ pk }) => pk?.S === values[":pk"].S)
+      const Items = [...getPartition(TableName, { pk: values[":pk"] }).values()]
         .filter(({ sk }) => !(String(sk?.S) <= after || String(sk?.S) >= before))
         .sort((a, b) => (toKey(a) < toKey(b) ? -1 : 1));
       return { Items };
@@ -50,7 +60,7 @@ export function createTableOperations() {
     BatchWriteItem({ RequestItems }: Input) {
       for (const name of Object.keys(RequestItems))
         for (const { PutRequest } of RequestItems[name])
-          getTable(name).set(toKey(PutRequest.Item), PutRequest.Item);
+          getPartition(name, PutRequest.Item).set(toKey(PutRequest.Item), PutRequest.Item);
     },
   };
 }
