@@ -1,7 +1,13 @@
 // What an application without SpanMQ's client does, by the formats in the manual.
 import { randomUUID } from "node:crypto";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
-import { SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
+import {
+  DeleteMessageBatchCommand,
+  ReceiveMessageCommand,
+  SendMessageCommand,
+  SQSClient,
+} from "@aws-sdk/client-sqs";
+import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { unusedEndpoint } from "../support/virtual-aws/sdk.ts";
 import type { Ledger, Outgoing } from "./ledger.ts";
 import { brokers, getAddresses, regions } from "./network.ts";
@@ -48,6 +54,40 @@ export async function sendToIngress(broker: Broker, message: PlainMessage) {
     },
   });
   await createSqsClient(regions[broker]).send(command);
+}
+
+/** Receives one message at a time, as a FIFO queue with a redelivery limit requires. */
+export function pollQueue(
+  arn: string,
+  handle: (body: string, header?: string) => unknown,
+): () => Promise<void> {
+  const sqs = createSqsClient(arn.split(":")[3] as string);
+  const QueueUrl = toQueueUrl(arn);
+  let isStopped = false;
+
+  async function handleNext(): Promise<void> {
+    const receive = new ReceiveMessageCommand({
+      QueueUrl,
+      MaxNumberOfMessages: 1,
+      WaitTimeSeconds: 20,
+    });
+    const [message] = (await sqs.send(receive)).Messages ?? [];
+    if (!message) return;
+    const { Body = "", MessageAttributes, ReceiptHandle } = message;
+    await handle(Body, MessageAttributes?.SpanMQ?.StringValue);
+    const Entries = [{ Id: "0", ReceiptHandle }];
+    await sqs.send(new DeleteMessageBatchCommand({ QueueUrl, Entries }));
+  }
+
+  async function poll(): Promise<void> {
+    while (!isStopped) await handleNext().catch(() => sleep(1_000));
+  }
+
+  const polling = poll();
+  return () => {
+    isStopped = true;
+    return polling;
+  };
 }
 
 /** Handles one SQS message, and replies through `broker` if it is a request. */

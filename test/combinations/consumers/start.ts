@@ -1,4 +1,3 @@
-import { DeleteMessageBatchCommand, ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import type { Connection, Handler } from "../../../client/index.ts";
 import { getBridgeRoleName } from "../../../core/destination/physical-name.ts";
 import { brokerId } from "../../../core/ids.ts";
@@ -6,7 +5,7 @@ import { buildArn } from "../../../local/template/resource-type.ts";
 import { type Received, settle } from "../../gateway/jms/jms-client.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { getAddresses, getBridgeTargetArn, regions } from "../network.ts";
-import { createSqsClient, handlePlainMessage, toQueueUrl } from "../plain-sdk.ts";
+import { handlePlainMessage, pollQueue } from "../plain-sdk.ts";
 import type { Broker, Plan } from "../plan.ts";
 import type { World } from "../world.ts";
 
@@ -87,7 +86,7 @@ async function startLambda(world: World, broker: Broker): Promise<Stop> {
 async function startBridge(world: World, broker: Broker): Promise<Stop> {
   const name = getBridgeRoleName("shop", brokerId(broker), `consumer-${broker}`);
   const throttle = resumeFunction(world, broker, name);
-  const stopPolling = pollQueue(world, broker, getBridgeTargetArn(world.plan));
+  const stopPolling = consumePlainly(world, broker, getBridgeTargetArn(world.plan));
   return () => throttle().then(stopPolling);
 }
 
@@ -102,36 +101,9 @@ function resumeFunction({ aws }: World, broker: Broker, name: string): Stop {
 
 async function startPlainSdk(world: World, broker: Broker): Promise<Stop> {
   const own = getAddresses(broker);
-  return pollQueue(world, broker, own.queueArn(own.queue(world.plan.name)));
+  return consumePlainly(world, broker, own.queueArn(own.queue(world.plan.name)));
 }
 
-/** Receives one message at a time, as a FIFO queue with a redelivery limit requires. */
-function pollQueue(world: World, broker: Broker, arn: string): Stop {
-  const sqs = createSqsClient(arn.split(":")[3] as string);
-  const QueueUrl = toQueueUrl(arn);
-  let isStopped = false;
-
-  async function handleNext(): Promise<void> {
-    const receive = new ReceiveMessageCommand({
-      QueueUrl,
-      MaxNumberOfMessages: 1,
-      WaitTimeSeconds: 20,
-    });
-    const [message] = (await sqs.send(receive)).Messages ?? [];
-    if (!message) return;
-    const { Body = "", MessageAttributes, ReceiptHandle } = message;
-    await handlePlainMessage(world.ledger, broker, Body, MessageAttributes?.SpanMQ?.StringValue);
-    const Entries = [{ Id: "0", ReceiptHandle }];
-    await sqs.send(new DeleteMessageBatchCommand({ QueueUrl, Entries }));
-  }
-
-  async function poll(): Promise<void> {
-    while (!isStopped) await handleNext().catch(() => sleep(1_000));
-  }
-
-  const polling = poll();
-  return () => {
-    isStopped = true;
-    return polling;
-  };
+function consumePlainly({ ledger }: World, broker: Broker, arn: string): Stop {
+  return pollQueue(arn, (body, header) => handlePlainMessage(ledger, broker, body, header));
 }

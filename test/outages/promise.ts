@@ -1,0 +1,78 @@
+// What the manual promises, and its exceptions. No rule here looks at what became of a message.
+import { minuteMs, type Plan } from "./cases.ts";
+import { isNonDurable } from "./flows.ts";
+import type { Delivery } from "./ledger.ts";
+
+/** A plan with the times of its events. */
+export interface Timeline extends Plan {
+  readonly failedAt: number;
+  readonly repairedAt: number;
+  /** When `promote` had returned, and the consumers ran at the standby. */
+  promotedAt?: number;
+  /** When `promote --end` had returned. */
+  endedAt?: number;
+}
+
+const recoveryMs = 2 * minuteMs;
+/** That of the broker's standard queues, with the default function timeout. */
+const visibilityTimeoutMs = 6 * minuteMs;
+const peerLeaseMs = 60 * minuteMs;
+/** A message is under way for less than this, with its acknowledgement and receipt. */
+const transitMs = 2_000;
+
+/** Recovery starts with the repair, unless the operator is still moving the consumers. */
+export function getRecoveryStart({ repairedAt, promotedAt = 0 }: Timeline): number {
+  return Math.max(repairedAt, promotedAt);
+}
+
+/** Returns the time by which the messages that waited for the repair must arrive. */
+export function getRecoveryDeadline(timeline: Timeline): number {
+  const hidesMessages = timeline.service === "sqs" || timeline.service.startsWith("lambda");
+  return getRecoveryStart(timeline) + recoveryMs + (hidesMessages ? visibilityTimeoutMs : 0);
+}
+
+export function getDeadline({ message }: Delivery, timeline: Timeline): number {
+  return Math.max(getRecoveryDeadline(timeline), message.dueAt + recoveryMs);
+}
+
+export function mayBeRejected({ message }: Delivery, { failedAt, repairedAt }: Timeline): boolean {
+  return message.sentAt > failedAt - transitMs && message.sentAt < repairedAt;
+}
+
+/** After `peerLease`, a link stops serving non-durable subscribers until the peer answers. */
+export function mayBeLost({ message, receiver }: Delivery, timeline: Timeline): boolean {
+  // The lease runs from the last answered probe.
+  const expiresAt = timeline.failedAt + peerLeaseMs - minuteMs;
+  return (
+    isNonDurable(receiver) &&
+    receiver.at !== message.flow.from &&
+    expiresAt < Math.min(timeline.repairedAt, message.sentAt) &&
+    message.sentAt < getRecoveryDeadline(timeline)
+  );
+}
+
+/** Returns how often the receiver may handle the message. */
+export function getMaxHandlings({ message, receiver }: Delivery, timeline: Timeline): number {
+  const { failedAt, promotedAt, service } = timeline;
+  const isInterrupted = message.dueAt > failedAt - transitMs && message.dueAt <= failedAt;
+  const reasons = [
+    // The broker cannot record a send, or a consumer cannot delete a handled message.
+    isInterrupted && (service === "dynamodb" || service === "sqs"),
+    // A plain consumer sends no receipts, so `--since` repeats what it has handled.
+    receiver.kind === "plain" &&
+      promotedAt &&
+      message.sentAt > getSince(timeline) &&
+      message.sentAt < promotedAt,
+    // The old primary delivers until it learns of the promotion.
+    message.flow.keepsOldConsumer &&
+      promotedAt &&
+      message.dueAt > failedAt - transitMs &&
+      message.dueAt < getRecoveryDeadline(timeline),
+  ];
+  return 1 + reasons.filter(Boolean).length;
+}
+
+/** The operator's `--since` for plain consumers. */
+export function getSince({ failedAt }: Timeline): number {
+  return failedAt - transitMs;
+}

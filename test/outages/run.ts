@@ -1,0 +1,120 @@
+import { it } from "vitest";
+import { regions } from "../combinations/network.ts";
+import { seed } from "../support/seed.ts";
+import { sleep, sleepUntil } from "../support/virtual-aws/running-clock.ts";
+import { describeCase, minuteMs, type OutageCase, planRun } from "./cases.ts";
+import { describeDelivery, listPending, listViolations, measureRecoveryMs } from "./check.ts";
+import { type Flow, isNonDurable, movesInPromotion, type Receiver } from "./flows.ts";
+import { type SendRound, startProducers } from "./producers.ts";
+import { getRecoveryDeadline, type Timeline } from "./promise.ts";
+import { promoteAndEnd } from "./promotion.ts";
+import { type Application, startApplication } from "./receivers.ts";
+import { listProblems, watchStatus } from "./status.ts";
+import { formatTime, traceEvent } from "./trace.ts";
+import { startWorld, type World } from "./world.ts";
+
+/** A repeat can come one visibility timeout after the delivery. */
+const repeatWindowMs = 6.5 * minuteMs;
+/** A message that has not arrived this long after the repair counts as lost. */
+const maxWaitMs = 35 * minuteMs;
+
+/** Declares the test of one case. Its metadata has the recovery time. */
+export function testOutage(outage: OutageCase): void {
+  it(describeCase(outage), async ({ task }) => {
+    const world = await startWorld(planRun(outage, seed));
+    try {
+      const { timeline, violations } = await runOutage(world);
+      Object.assign(task.meta, { recoveryMs: measureRecoveryMs(world.ledger, timeline) });
+      if (violations.length > 0)
+        throw new Error([describeTimeline(timeline), ...violations].join("\n"));
+    } finally {
+      await world.close();
+    }
+  });
+}
+
+async function runOutage(world: World): Promise<{ timeline: Timeline; violations: string[] }> {
+  const { plan, ledger } = world;
+  const moving = await startReceivers(world);
+  const sendRound = await startProducers(world);
+  const failedAt = Date.now() + minuteMs + plan.offsetMs;
+  const timeline: Timeline = { ...plan, failedAt, repairedAt: failedAt + plan.minutes * minuteMs };
+  const [violations, operatorError] = await Promise.all([
+    watchStatus(world, timeline),
+    plan.promotion && promoteAndEnd(world, timeline, moving).catch(String),
+    failAndRepair(world, timeline),
+    sendTraffic(sendRound, timeline),
+  ]);
+  if (operatorError) violations.push(`the operator got ${operatorError}`);
+
+  await sleep(repeatWindowMs);
+  sendRound(({ delayMs }) => !delayMs);
+  do await sleep(30_000);
+  while (listPending(ledger, timeline).length > 0 && Date.now() < timeline.repairedAt + maxWaitMs);
+
+  for (const delivery of ledger.deliveries) traceEvent(`ledger: ${describeDelivery(delivery)}`);
+  for (const problem of await listProblems(world)) violations.push(`status still says: ${problem}`);
+  violations.push(...listViolations(ledger, timeline), ...world.listDenials());
+  return { timeline, violations };
+}
+
+/** Returns the application that the operator stops for a promotion. */
+async function startReceivers(world: World): Promise<Application> {
+  const hasStandby = world.plan.promotion;
+  const stops = (flow: Flow, receiver: Receiver) =>
+    movesInPromotion(flow, receiver) && !flow.keepsOldConsumer;
+  const applications = await Promise.all([
+    startApplication(world, "us", stops),
+    startApplication(
+      world,
+      "us",
+      (flow, receiver) => receiver.at === "us" && !stops(flow, receiver),
+    ),
+    startApplication(
+      world,
+      "eu",
+      (_, { at, kind }) => at === "eu" || (hasStandby && kind === "plain"),
+    ),
+  ]);
+  await sleep(20_000);
+  await Promise.all(applications.map(({ ready }) => ready()));
+  return applications[0];
+}
+
+async function failAndRepair({ aws }: World, timeline: Timeline): Promise<void> {
+  const { failedAt, repairedAt } = timeline;
+  await sleepUntil(failedAt);
+  aws.failService(regions.us, timeline.service, timeline.mode);
+  await sleepUntil((failedAt + repairedAt) / 2);
+  if (timeline.startsCold) aws.restartFunctions();
+  await sleepUntil(repairedAt);
+  aws.restore(regions.us);
+}
+
+/** Sends before, at the start of, during and after the outage, until the recovery must be over. */
+async function sendTraffic(sendRound: SendRound, timeline: Timeline): Promise<void> {
+  const { failedAt, repairedAt } = timeline;
+  const isDueInOutage = ({ delayMs }: Flow) => !delayMs || Date.now() + delayMs < repairedAt;
+  sendRound();
+  for (const time of [
+    failedAt - timeline.interruptsAfterMs,
+    failedAt + 20_000,
+    failedAt + 100_000,
+    failedAt + 0.6 * (repairedAt - failedAt),
+    repairedAt - 15_000,
+    repairedAt + 1_000,
+  ]) {
+    await sleepUntil(time);
+    sendRound(isDueInOutage);
+  }
+  // A broker that drops a subscriber may restore it with the next heartbeat, so the gap is short.
+  while (Date.now() < getRecoveryDeadline(timeline)) {
+    await sleep(10_000);
+    sendRound(({ receivers }) => receivers.some(isNonDurable));
+  }
+  sendRound(isDueInOutage);
+}
+
+function describeTimeline(timeline: Timeline): string {
+  return JSON.stringify(timeline, (key, value) => (key.endsWith("At") ? formatTime(value) : value));
+}

@@ -1,0 +1,99 @@
+import middy from "@middy/core";
+import { connectAdmin } from "../../admin/index.ts";
+import {
+  connect,
+  type SpanMqConnection,
+  type SpanMqEvent,
+  spanmqMiddleware,
+} from "../../client/index.ts";
+import type { Handler } from "../../local/lambda/functions.ts";
+import type { HandlerModule } from "../../local/template/resource-type.ts";
+import { brokers, regions } from "../combinations/network.ts";
+import { watchPermissions } from "../combinations/permissions.ts";
+import type { Broker } from "../combinations/plan.ts";
+import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
+import { sleep } from "../support/virtual-aws/running-clock.ts";
+import { seedRandomness } from "../support/virtual-aws/seeded-randomness.ts";
+import { minuteMs, type Plan } from "./cases.ts";
+import { flows, hasReceiver, type Receiver } from "./flows.ts";
+import { Ledger } from "./ledger.ts";
+import { getBridgeTargetArn, getFunctionName, getStacks } from "./network.ts";
+import { traceCall, traceEvent } from "./trace.ts";
+
+export type World = Awaited<ReturnType<typeof startWorld>>;
+
+/** Deploys the plan's network, and returns once its links run. */
+export async function startWorld(plan: Plan) {
+  const stacks = getStacks(plan);
+  const permissions = watchPermissions(stacks);
+  seedRandomness(plan.seed);
+  const aws = startRunningAccount(
+    plan.depthLag,
+    (call) => {
+      permissions.check(call);
+      traceCall(call);
+    },
+    { instantReads: true },
+  );
+  const ledger = new Ledger();
+  const connections: SpanMqConnection[] = [];
+  const locate = (broker: Broker) => ({
+    broker,
+    region: regions[broker],
+    env: aws.environmentFor(regions[broker]),
+  });
+
+  for (const flow of flows)
+    if (hasReceiver(flow, "bridge")) aws.cloud.queues.create(getBridgeTargetArn(flow));
+  for (const stack of stacks) await aws.deploy(stack, createLambdaConsumers(ledger));
+  await sleep(minuteMs + 10_000);
+
+  return {
+    plan,
+    aws,
+    ledger,
+    listDenials: permissions.listDenials,
+    /** Each command of an operator has a new connection. */
+    connectAdmin: () => connectAdmin({ network: "shop", brokers: brokers.map(locate) }),
+
+    async connect(broker: Broker): Promise<SpanMqConnection> {
+      const connection = await connect({
+        network: "shop",
+        ...locate(broker),
+        clientID: "app",
+        onProblem,
+      });
+      connections.push(connection);
+      return connection;
+    },
+
+    async close(): Promise<void> {
+      aws.restore(regions.us);
+      await Promise.allSettled(connections.map((connection) => connection.close()));
+      // The brokers finish their work while the clock still runs.
+      await sleep(5_000);
+    },
+  };
+}
+
+function onProblem({ message }: Error): void {
+  traceEvent(`client: ${message}`);
+}
+
+/** Returns the modules of the application's functions, by name. */
+function createLambdaConsumers(ledger: Ledger): Record<string, HandlerModule> {
+  const createModule = (receiver: Receiver, broker: Broker): HandlerModule => ({
+    create: (env) =>
+      middy<SpanMqEvent>()
+        .use(spanmqMiddleware({ env, onProblem }))
+        .handler((event) =>
+          event.consume(({ text }) => ledger.handle(receiver, broker, text)),
+        ) as unknown as Handler,
+  });
+  const modules: Record<string, HandlerModule> = {};
+  for (const flow of flows)
+    for (const receiver of flow.receivers.filter(({ kind }) => kind === "Lambda"))
+      for (const broker of brokers)
+        modules[getFunctionName(flow, broker)] = createModule(receiver, broker);
+  return modules;
+}
