@@ -50,7 +50,9 @@ export {
   requireOptions,
   SpanMqError,
 } from "./shared/errors.ts";
+export { createTypoChecker } from "./shared/mistyped-destinations.ts";
 export type { AwsOptions, BrokerOptions } from "./shared/options.ts";
+export { createDestinationChecker } from "./shared/suspicious-destinations.ts";
 export { TaskSet } from "./shared/tasks.ts";
 export { checkInteger, checkSelector } from "./shared/validation.ts";
 export { createSharedController, sleep, waitUntil, withDeadline } from "./shared/waiting.ts";

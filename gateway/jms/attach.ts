@@ -70,6 +70,7 @@ function attachConsumer(
   if (isTemporary(destination)) scope.broker.temporaries.checkOwner(destination, scope.id);
   scope.broker.topicNames.add(destination);
   checkExists(scope.broker.context.config, destination);
+  scope.broker.checkName(destination, "consume");
   // Some clients ask a topic for copies, which is what a subscriber gets anyway.
   if (source.isBrowser && destination.kind.endsWith("queue"))
     return serveBrowser(scope, link, destination, source.selector);

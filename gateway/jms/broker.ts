@@ -7,6 +7,7 @@ import type { AddressMap } from "../messages/addresses.ts";
 import type { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import type { Prefetchers } from "./consuming/prefetchers.ts";
 import type { SampleScheduler } from "./consuming/sample-scheduler.ts";
+import type { NameChecker } from "./name-warnings.ts";
 import type { BatchGate } from "./sending/batch-gate.ts";
 import type { RecentSends } from "./sending/recent-sends.ts";
 import type { TopicNames } from "./sending/topic-names.ts";
@@ -18,6 +19,7 @@ export interface Broker {
   /** Makes all sends, so that they share batches. */
   readonly client: Connection;
   readonly addresses: AddressMap;
+  readonly checkName: NameChecker;
   readonly checkSchedule: ReturnType<typeof createScheduleChecker>;
   readonly prefetchers: Prefetchers;
   readonly temporaries: Temporaries;

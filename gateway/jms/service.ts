@@ -17,6 +17,7 @@ import { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { canHaveFeed } from "./consuming/feeds.ts";
 import { Prefetchers } from "./consuming/prefetchers.ts";
 import { createSampleScheduler } from "./consuming/sample-scheduler.ts";
+import { createNameChecker } from "./name-warnings.ts";
 import { BatchGate } from "./sending/batch-gate.ts";
 import { RecentSends } from "./sending/recent-sends.ts";
 import { TopicNames } from "./sending/topic-names.ts";
@@ -46,6 +47,7 @@ export function createService(
     context,
     client,
     addresses,
+    checkName: createNameChecker(context),
     checkSchedule: createScheduleChecker(context.onProblem),
     prefetchers,
     temporaries,

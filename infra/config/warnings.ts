@@ -13,6 +13,7 @@ import {
 } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
 import { findStandby } from "../../core/config/standby.ts";
+import { describeUnknownScheme, findIntendedName } from "../../core/config/typos.ts";
 import { checkDestinationName } from "../../core/config/warnings/names.ts";
 import { type ConfigWarning, describeConfigWarning } from "../../core/config/warnings/warning.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
@@ -67,6 +68,12 @@ export function reportDoubtfulName(
   const path = `brokers.${config.broker}.${list}`;
   reportWarnings(stack, checkDestinationName(path, name));
   const kind = list === "queues" ? "queue" : "topic";
+  const intended = findIntendedName(config, { kind, name });
+  const typo = intended
+    ? `"${name}" creates a new ${kind}; did you mean "${intended}"? If not, add it to the network file`
+    : describeUnknownScheme(name);
+  // The name may be intended, and a warning would fail `cdk synth --strict`.
+  if (typo) Annotations.of(stack).addInfoV2("spanmq:mistyped-name", `${path}: ${typo}`);
   const standby = findStandby(config, config.broker, { kind, name })?.broker;
   // Links get their FIFO queues from the file, and no check can see the standby's CDK code.
   if (standby && isFifoName(name))

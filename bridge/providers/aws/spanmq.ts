@@ -21,12 +21,18 @@ import {
 } from "../../../client/internal.ts";
 import { isDeclaredOrCreatable } from "../../../core/config/auto-create.ts";
 import { hasLargeMessages } from "../../../core/config/large-messages.ts";
+import {
+  type Declarations,
+  describeUnknownScheme,
+  findIntendedName,
+} from "../../../core/config/typos.ts";
 import { splitComposite } from "../../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import { parseTopicArn } from "../../../core/destination/topic-arn.ts";
 import { describeFailure } from "../../../core/error-text.ts";
 import type {
+  ConnectContext,
   SourceConnection,
   SourceContext,
   TargetConnection,
@@ -64,6 +70,7 @@ export async function connectSource(
   const abandoned = new AbortController();
   context.onAbandoned(() => abandoned.abort());
   const destination = toDestination(options.destination);
+  warnIfMistyped(own.config, options.destination, context);
   const homed = checkHomeConsumer(own.config, {
     id: "",
     destination: toDestinationKey(destination),
@@ -128,13 +135,17 @@ export async function connectSource(
 }
 
 /** Sends to the ingress queue, where the broker accepts both queue and topic messages. */
-export async function connectTarget(options: SpanMqOptions): Promise<TargetConnection> {
+export async function connectTarget(
+  options: SpanMqOptions,
+  context: ConnectContext,
+): Promise<TargetConnection> {
   const destination = toDestination(options.destination);
   const { setup, config } = await findBroker(toBrokerOptions(options));
   const undeclared = splitComposite(destination).find(
     (part) => (isFifo(part) || part.kind === "topic") && !isDeclaredOrCreatable(config, part),
   );
   if (undeclared) throw undeclaredError(config.broker, undeclared);
+  warnIfMistyped(config, options.destination, context);
   const { own } = createAddressResolver(config, sha256);
   const isOrdered = isFifoDestination(destination);
   const { url } = getQueueEndpoint(own, isOrdered ? own.ingressFifoQueue : own.ingressQueue);
@@ -155,6 +166,14 @@ export async function connectTarget(options: SpanMqOptions): Promise<TargetConne
     },
     close: () => sqs.destroy(),
   });
+}
+
+function warnIfMistyped(config: Declarations, text: string, context: ConnectContext): void {
+  const intended = findIntendedName(config, toDestination(text));
+  const warning = intended
+    ? `broker ${config.broker} does not declare ${text}: did you mean ${intended}?`
+    : describeUnknownScheme(text);
+  if (warning) context.reportWarning?.(warning);
 }
 
 function encodeForIngress(message: Message): WireMessage {

@@ -123,5 +123,6 @@ function checkDestination({ broker, rights }: ConnectionScope, destination: Dest
   rights.check("send", destination);
   checkSendDestination(destination);
   checkExists(context.config, destination);
+  broker.checkName(destination, "send");
   temporaries.checkNotDeleted(destination);
 }

@@ -10,6 +10,16 @@ test.for<["send" | "publish", string, string[]]>([
   ["send", "queue://order.new", ["queue://orders.new"]],
   ["send", "other,orders.news", ["queue://orders.new"]],
   ["publish", "orders.evints", ["topic://orders.events"]],
+  ["publish", "orders.payed", ["topic://orders.paid"]],
+  ["send", "seats", ["queue://seats.fifo"]],
+  ["send", "seat", ["queue://seats.fifo"]],
+  ["send", "Orders_New", ["queue://orders.new"]],
+  ["send", "ordersnew", ["queue://orders.new"]],
+  ["publish", "orders.unpaid", []],
+  ["send", "orders.next", []],
+  ["send", "orders.dk", []],
+  ["send", "exports", []],
+  ["send", "import", []],
   ["send", "orders.new", []],
   ["send", "orders.old", []],
   ["send", "shard.2", []],
@@ -17,8 +27,9 @@ test.for<["send" | "publish", string, string[]]>([
 ])("%s to %s proceeds, and suggests %j once", async ([method, name, suggestions]) => {
   const { connection, context, problems } = new FakeBroker();
   Object.assign(context.config, {
-    queues: ["orders.new", "shard.1", "both"],
-    topics: ["orders.events", "both"],
+    queues: ["orders.new", "shard.1", "both", "seats.fifo", "orders.de", "imports"],
+    topics: ["orders.events", "both", "orders.paid"],
+    destinationPolicies: [{ destination: "queue://import" }],
   });
   for (const body of "ab")
     expect(await settle(connection[method](name, body))).toBe(`id of ${body}`);

@@ -227,3 +227,15 @@ test("accepts the destination options that only tune ActiveMQ", async () => {
   broker.enqueue(["one"]);
   await (await client.createConsumer("orders?consumer.prefetchSize=1")).take(1);
 });
+
+test("attaches to a mistyped address, and reports it once", async () => {
+  const { client, broker } = await startGateway();
+  (broker.context.config.queues as string[]).push("uploads");
+  for (const address of ["upload", "upload", "qeue://in"]) await client.createConsumer({ address });
+  await client.createProducer("qeue://out");
+  expect(broker.problems.map(({ message }) => message)).toEqual(
+    ["declares queue://uploads", "qeue://in", "qeue://out"].map((text) =>
+      expect.stringContaining(text),
+    ),
+  );
+});
