@@ -1,9 +1,10 @@
 import type { Command } from "commander";
 import type { Admin } from "../../admin/api.ts";
 import type { BrokerFilter, Listing } from "../../admin/types/status.ts";
+import { describeUnknownScheme } from "../../core/config/typos.ts";
 import { addConnectionOptions, type ConnectionFlags } from "../connection.ts";
 import { CliError, exitCodes } from "../errors.ts";
-import { escapeLine, print, toJson } from "../output.ts";
+import { escapeLine, print, printStatus, toJson } from "../output.ts";
 import { waitForShutdownSignal } from "../shutdown.ts";
 import { type Columns, formatTable } from "./table.ts";
 
@@ -16,6 +17,23 @@ export function addAdminOptions(command: Command, help: string): void {
   addConnectionOptions(
     command.option("--json", "print the result as JSON").addHelpText("after", help),
   );
+  command.hook("preAction", warnOfUnknownSchemes);
+}
+
+/** A filter with a mistyped scheme matches nothing, and a target creates a new queue. */
+function warnOfUnknownSchemes(command: Command): void {
+  const { destination, to } = command.opts();
+  for (const text of [...command.args, destination, to]) {
+    const warning = typeof text === "string" && describeUnknownScheme(text);
+    if (warning) printStatus(`warning: ${escapeLine(warning)}`);
+  }
+}
+
+/** `SPANMQ_BROKER` limits a command that deletes, although a listing shows every broker. */
+export function noteImplicitBroker(command: Command): void {
+  if (command.getOptionValueSource("broker") !== "env") return;
+  const broker = escapeLine(command.getOptionValue("broker"));
+  printStatus(`SPANMQ_BROKER limits this command to ${broker}. Pass --broker for another.`);
 }
 
 /**

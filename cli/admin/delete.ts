@@ -5,7 +5,13 @@ import { parseDestinationArgument } from "../arguments.ts";
 import { openAdmin } from "../connection.ts";
 import { CliError } from "../errors.ts";
 import { escapeLine, pluralize, print, printStatus, toJson } from "../output.ts";
-import { type AdminFlags, abortOnShutdown, addAdminOptions, requireReachable } from "./command.ts";
+import {
+  type AdminFlags,
+  abortOnShutdown,
+  addAdminOptions,
+  noteImplicitBroker,
+  requireReachable,
+} from "./command.ts";
 import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
 
 const help = `
@@ -19,13 +25,14 @@ Examples:
 export function addDeleteCommand(program: Command): void {
   const command = program
     .command("delete")
-    .description("delete an unused queue or topic at every broker, or at --broker")
+    .description("delete an unused queue or topic at every broker, or at the selected one")
     .argument(
       "<destination>",
       "queue://NAME or topic://NAME; a bare name is a queue",
       parseDestinationArgument,
     )
     .option(...yesOption)
+    .hook("preAction", noteImplicitBroker)
     .action(runDelete);
   addAdminOptions(command, help);
 }

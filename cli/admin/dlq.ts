@@ -132,7 +132,11 @@ async function runList(flags: DlqFlags, command: Command): Promise<void> {
     );
 }
 
-async function runShow(queue: string | undefined, flags: DlqFlags): Promise<void> {
+async function runShow(
+  queue: string | undefined,
+  flags: DlqFlags,
+  command: Command,
+): Promise<void> {
   const { id: ids, reason, destination, limit, save } = flags;
   if (save !== undefined && ids?.length !== 1)
     throw new CliError("With --save, pass one --id.", exitCodes.usage);
@@ -140,7 +144,8 @@ async function runShow(queue: string | undefined, flags: DlqFlags): Promise<void
   const filters = listFilterArguments(flags);
   if (filters.length > 0) printStatus("Searching up to 10,000 dead letters per queue...");
   const request = { queue, ids, reason, destination, limit, signal: abortOnShutdown().signal };
-  const found = await searchDeadLetters(network, flags.broker, request);
+  const only = command.getOptionValueSource("broker") === "cli" ? flags.broker : undefined;
+  const found = await searchDeadLetters(network, only, request);
   const items = found.items.flatMap(({ letters }) => letters);
   if (items.length + found.unreachable.length === 0) requireKnownReason(reason);
   if (save !== undefined) {

@@ -9,7 +9,13 @@ import { parseDurationMs } from "../arguments.ts";
 import { openAdmin } from "../connection.ts";
 import { CliError, exitCodes } from "../errors.ts";
 import { escapeLine, pluralize, print, printStatus, toJson } from "../output.ts";
-import { type AdminFlags, abortOnShutdown, addAdminOptions, requireReachable } from "./command.ts";
+import {
+  type AdminFlags,
+  abortOnShutdown,
+  addAdminOptions,
+  noteImplicitBroker,
+  requireReachable,
+} from "./command.ts";
 import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
 
 interface MoveFlags extends AdminFlags, ConfirmFlags {
@@ -51,6 +57,7 @@ export function addDurableCommand(program: Command): void {
     .argument("<subscription>", "[CLIENT_ID:]NAME, or the client id if the name follows")
     .argument("[name]", "the subscription's name")
     .option(...yesOption)
+    .hook("preAction", noteImplicitBroker)
     .action(runDelete);
   for (const command of group.commands) addAdminOptions(command, help);
 }

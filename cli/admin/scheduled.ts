@@ -9,6 +9,7 @@ import {
   type AdminFlags,
   addAdminOptions,
   getBrokerFilter,
+  noteImplicitBroker,
   printListing,
   requireReachable,
 } from "./command.ts";
@@ -93,6 +94,7 @@ async function runCancel(ids: string[], flags: ScheduledFlags, command: Command)
   const admin = await openAdmin(flags);
   // An id names one message, wherever it waits. A destination also has messages at other brokers.
   const { broker } = ids.length > 0 ? getBrokerFilter(command) : flags;
+  if (ids.length === 0) noteImplicitBroker(command);
   const place = broker ?? "every broker";
   if (ids.length === 0)
     await confirm(`This cancels the scheduled messages of ${destination} at ${place}.`, flags);

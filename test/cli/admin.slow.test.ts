@@ -76,6 +76,14 @@ test("says that only one broker was checked", async () => {
   expect((await run("status --broker eu")).stdout).toMatch(/is healthy at eu\. The other brokers/);
 });
 
+test("points out a mistyped scheme, and a deletion that SPANMQ_BROKER limits", async () => {
+  const { code, stderr } = await run("scheduled cancel --destination qeue://idle --yes", {
+    SPANMQ_BROKER: "us",
+  });
+  expect(stderr).toMatch(/warning: "qeue:\/\/idle" is read as.*limits this command to us/s);
+  expect(code).toBe(0);
+});
+
 describe.concurrent("an operator", () => {
   test("finds a stopped link and starts it with the suggested command", async ({ expect }) => {
     const received: string[] = [];
@@ -115,7 +123,7 @@ describe.concurrent("an operator", () => {
     await expect
       .poll(readCounts, longWait)
       .toMatchObject([{ queue: "queue://ActiveMQ.DLQ", messages: 2 }]);
-    const shown = await run("dlq show ActiveMQ.DLQ");
+    const shown = await run("dlq show ActiveMQ.DLQ", { SPANMQ_BROKER: "us" });
     expect(shown.stdout).toMatch(/redelivery-limit.*bad order.*\| \\u001bpoison/s);
     isBroken = false;
     const redriven = await run(`${findCommand(shown.stderr, "dlq redrive")} --yes`);
@@ -362,8 +370,11 @@ function getUrl(name: string): string {
   return `${network.endpoints.sqs}/000000000000/${name}`;
 }
 
-function run(command: string) {
-  return runCli(splitWords(command), { cwd, env: getOptions("us").env as Record<string, string> });
+function run(command: string, variables = {}) {
+  return runCli(splitWords(command), {
+    cwd,
+    env: { ...(getOptions("us").env as Record<string, string>), ...variables },
+  });
 }
 
 function splitWords(command: string): string[] {
