@@ -5,7 +5,7 @@ import { groupBy } from "../../core/group-by.ts";
 import { readWirePointer } from "../../core/message/pointer.ts";
 import type { BatchHandler, Handler } from "../consumer/handler.ts";
 import { toReceivedMessage } from "../consumer/message.ts";
-import { runBatch, toOutcome, type Verdict } from "../consumer/outcome.ts";
+import { runBatch, toOutcome, unwrapVerdict, type Verdict } from "../consumer/outcome.ts";
 import { applySchema, type StandardSchema } from "../consumer/schema.ts";
 import { type WorkerMessage, withSignal } from "../consumer/signal.ts";
 import { downloadBody } from "../large/download.ts";
@@ -82,13 +82,31 @@ export async function consumeTogether(
     const valid = (await Promise.all(groups.map(validateNext))).flat();
     for (const [scope, entries] of groupBy(valid, (entry) => entry.scope)) {
       const messages = entries.map(({ received }) => received);
-      const verdicts = await runBatch(guardHandler(batch, handler, scope), messages);
+      const verdicts = runBatch(guardHandler(batch, handler, scope), messages);
       await Promise.all(
-        entries.map((entry, index) => settle(batch, entry, verdicts[index] as Verdict)),
+        entries.map((entry, index) =>
+          settleInSpan(
+            batch,
+            entry,
+            verdicts.then((all) => all[index] as Verdict),
+          ),
+        ),
       );
     }
     waiting.push(...groups.filter((group) => group.length > 0));
   }
+}
+
+/** Each message of a batch has its own span, in its sender's trace. */
+async function settleInSpan(
+  batch: Batch,
+  entry: Validated,
+  verdict: Promise<Verdict>,
+): Promise<void> {
+  const { broker } = batch.context.config;
+  const traced = traceHandler(broker, () => verdict.then(unwrapVerdict), "invocation");
+  await Promise.allSettled([traced(entry.received)]);
+  await settle(batch, entry, await verdict);
 }
 
 function listGroups({ pending }: Batch): Group[] {

@@ -1,4 +1,4 @@
-import type { Context, SQSBatchResponse } from "aws-lambda";
+import type { SQSBatchResponse } from "aws-lambda";
 import { connectionId } from "../../core/ids.ts";
 import type { BatchHandler } from "../consumer/handler.ts";
 import type { SpanMqMessage } from "../consumer/message.ts";
@@ -24,9 +24,10 @@ import {
 } from "../shared/errors.ts";
 import type { BrokerOptions } from "../shared/options.ts";
 import { checkInteger } from "../shared/validation.ts";
-import { createSharedController, withDeadline } from "../shared/waiting.ts";
+import { createSharedController } from "../shared/waiting.ts";
 import type { Batch } from "./batch.ts";
 import { consumeEach, consumeTogether } from "./consume.ts";
+import { type DeadlineOptions, finishInTime, getRemainingMs, timeoutError } from "./deadline.ts";
 import type { SpanMqEvent, WorkerEvent } from "./event.ts";
 import { sendReceiptsOnReturn } from "./receipts.ts";
 import { readEventRecords } from "./records.ts";
@@ -35,17 +36,12 @@ import { createSourceQueues } from "./source-queues.ts";
 import { findTestBroker } from "./test-broker.ts";
 
 export interface SpanMqMiddlewareOptions<Schema = StandardSchema | undefined>
-  extends BrokerOptions {
+  extends BrokerOptions,
+    DeadlineOptions {
   /** Validates each JSON body and gives the handler `data`. An invalid message is dead-lettered. */
   readonly schema?: Schema;
   /** Skips messages that were already handled. @default every delivery runs the handler */
   readonly once?: OnceOptions;
-  /**
-   * How long before the function's timeout the handlers are aborted. The function has this time to
-   * run its code after `consume`, and to acknowledge the finished messages.
-   * @default 500, or a quarter of the remaining time if that is less
-   */
-  readonly timeoutMarginMs?: number;
   /** Receives the error of each failed message. @default a warning in the function's log */
   readonly onProblem?: (problem: Error) => void;
 }
@@ -74,8 +70,6 @@ interface Invocation extends Batch {
   isFinished?: true;
 }
 
-const defaultTimeoutMarginMs = 500;
-const maxTimerMs = 2 ** 31 - 1;
 const maxReportedIds = 100;
 
 /**
@@ -130,14 +124,13 @@ export function workerMiddleware<Schema extends StandardSchema | undefined = und
       const pending = new Set(readEventRecords(request.event));
       const setup = await loadSetup(request.event);
       for (const record of pending) checkSource(setup.context, record);
-      const lambda = request.context as Partial<Context> | undefined;
       const invocation: Invocation = {
         ...setup,
         queues: createSourceQueues(setup.context.sqs),
         pending,
         handled: new Map(),
         closed: createSharedController(),
-        getRemainingMs: () => lambda?.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY,
+        getRemainingMs: () => getRemainingMs(request.context),
       };
       invocations.set(request, invocation);
       request.event = {
@@ -205,19 +198,14 @@ async function runUntilDeadline(
   consume: () => Promise<void>,
   marginMs: number | undefined,
 ): Promise<void> {
-  const remainingMs = invocation.getRemainingMs();
-  const limitMs = remainingMs - (marginMs ?? Math.min(defaultTimeoutMarginMs, remainingMs / 4));
   const work = runHandler(consume, new AbortController().signal, invocation.context.awsOptions);
-  // A test's context may have no deadline, or one that overflows a timer.
-  if (limitMs > maxTimerMs) await work;
-  else if ((await withDeadline(work, Math.max(0, limitMs), "late")) === "late") timeOut(invocation);
+  if (!(await finishInTime(work, invocation.getRemainingMs(), marginMs))) timeOut(invocation);
   invocation.isFinished = true;
 }
 
 function timeOut({ context, pending, closed }: Batch): void {
   if (closed.signal.aborted) return;
-  const text = `the function timed out: ${pending.size} messages will be redelivered`;
-  const error = new SpanMqError(text, { code: "TIMEOUT" });
+  const error = timeoutError(pending.size);
   closed.abort(error);
   context.onProblem(error);
 }

@@ -2,17 +2,24 @@ import type { SQSBatchResponse, SQSEvent, SQSRecord } from "aws-lambda";
 import { groupBy } from "../../core/group-by.ts";
 import { isUnrecoverable } from "../consumer/unrecoverable.ts";
 import {
+  type DeadlineOptions,
+  finishInTime,
+  getRemainingMs,
+  timeoutError,
+} from "../lambda/deadline.ts";
+import {
   guardProblemListener,
   printProblem,
   requireOptions,
   SpanMqError,
 } from "../shared/errors.ts";
 import type { BrokerOptions } from "../shared/options.ts";
+import { checkInteger } from "../shared/validation.ts";
 import { createDeadLetterSender } from "./dead-letters.ts";
 import { type Identified, type OnceOptions, once } from "./once.ts";
 import { createSignedIdReader } from "./signed-ids.ts";
 
-export interface OnceInLambdaOptions extends OnceOptions {
+export interface OnceInLambdaOptions extends OnceOptions, DeadlineOptions {
   /**
    * The broker that owns the queue. Its signed message ids then identify duplicates, and it
    * dead-letters a message whose handler throws an `UnrecoverableError`.
@@ -38,9 +45,10 @@ export interface OnceInLambdaOptions extends OnceOptions {
 export function onceInLambda(
   handler: (record: SQSRecord) => unknown,
   options: OnceInLambdaOptions,
-): (event: SQSEvent) => Promise<SQSBatchResponse> {
+): (event: SQSEvent, context?: unknown) => Promise<SQSBatchResponse> {
   requireOptions("onceInLambda", options);
-  const { signedBy, onProblem = printProblem, ...onceOptions } = options;
+  const { signedBy, onProblem = printProblem, timeoutMarginMs, ...onceOptions } = options;
+  checkInteger("timeoutMarginMs", timeoutMarginMs, 0);
   const getMessageId = signedBy
     ? createSignedIdReader(signedBy)
     : async ({ messageId }: SQSRecord) => messageId;
@@ -50,20 +58,20 @@ export function onceInLambda(
     onceOptions,
   );
 
-  async function handleEvent({ Records }: SQSEvent): Promise<SQSBatchResponse> {
-    const unfinished = await Promise.all(
-      [...groupBy(Records, getGroupKey).values()].map(handleGroup),
-    );
-    const ids = new Set(unfinished.flat().map(({ messageId }) => messageId));
+  async function handleEvent({ Records }: SQSEvent, context?: unknown): Promise<SQSBatchResponse> {
+    const groups = [...groupBy(Records, getGroupKey).values()];
+    const work = Promise.all(groups.map(handleGroup));
+    const isInTime = await finishInTime(work, getRemainingMs(context), timeoutMarginMs);
+    // Emptying the groups keeps further handlers from starting after the response.
+    const unfinished = groups.flatMap((records) => records.splice(0));
+    const ids = new Set(unfinished.map(({ messageId }) => messageId));
+    if (!isInTime) onProblem(timeoutError(ids.size));
     return { batchItemFailures: [...ids].map((itemIdentifier) => ({ itemIdentifier })) };
   }
 
-  /** Returns the records to redeliver. */
-  async function handleGroup(records: readonly SQSRecord[]): Promise<readonly SQSRecord[]> {
-    for (const [index, record] of records.entries()) {
-      if (!(await handleRecord(record))) return records.slice(index);
-    }
-    return [];
+  /** Removes the records that can be deleted, and leaves those to redeliver. */
+  async function handleGroup(records: SQSRecord[]): Promise<void> {
+    while (records[0] && (await handleRecord(records[0]))) records.shift();
   }
 
   /** Returns whether the record can be deleted. */

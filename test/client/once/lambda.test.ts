@@ -1,12 +1,13 @@
 import { once as emitted } from "node:events";
 import type { SQSRecord } from "aws-lambda";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { createSigner, generateSigningKey } from "../../../aws/crypto/keys.ts";
 import { memoryStore, type OnceInLambdaOptions, onceInLambda } from "../../../client/index.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { encodeBridged, encodeMessage } from "../../../core/message/encode/encode.ts";
 import type { Signer, WireMessage } from "../../../core/message/message.ts";
+import { withResolvers } from "../../../core/with-resolvers.ts";
 import { aSqsRecord } from "../../functions/fixtures.ts";
 import { aMessage, aRecord } from "../../support/a-message.ts";
 import { aBrokerConfig } from "../../support/broker-config.ts";
@@ -364,4 +365,18 @@ describe("on a broker's queue", () => {
     await deploy();
     expect([await handle(plain), handled]).toEqual([batchFailures(), ["hello"]]);
   });
+});
+
+test("acknowledges the neighbour of a hung record, and then starts no handler", async () => {
+  const hung = withResolvers<void>();
+  const handler = vi.fn(({ body }: SQSRecord) => body === "a1" && hung.promise);
+  const onProblem = vi.fn();
+  const handle = onceInLambda(handler, { store: memoryStore(), handlerTimeout: 60_000, onProblem });
+  const Records = [aFifoRecord("a", "a1"), aFifoRecord("a", "a2"), aFifoRecord("b", "b1")];
+  const response = await handle({ Records }, { getRemainingTimeInMillis: () => 4 });
+  expect(response).toEqual(batchFailures("a1", "a2"));
+  expect(onProblem.mock.calls).toMatchObject([[{ code: "TIMEOUT" }]]);
+  hung.resolve();
+  await new Promise(setImmediate);
+  expect(handler).toHaveBeenCalledTimes(2);
 });

@@ -20,3 +20,14 @@ export const transcode = middy()
       throw new Error("ffmpeg exited with 137");
     }),
   );
+
+export const archive = middy()
+  .use(spanmqMiddleware({ once }))
+  .handler((event) =>
+    event.consumeBatch((messages) =>
+      connection.send(
+        "queue://archived",
+        messages.map(({ text }) => text),
+      ),
+    ),
+  );

@@ -31,10 +31,11 @@ beforeAll(async () => {
     {
       network: "shop",
       brokers: {
-        us: { region: "us-east-1", queues: ["jobs.fifo"], topics: ["news"] },
+        us: { region: "us-east-1", queues: ["jobs.fifo"], topics: ["news", "prices"] },
         eu: {
           region: "eu-west-1",
           queues: ["jobs.fifo"],
+          consumers: [{ destination: "topic://prices", clientID: "app", subscriptionName: "all" }],
           destinationPolicies: [
             { destination: "queue://>", visibilityTimeoutSeconds: 6 },
             {
@@ -59,6 +60,13 @@ beforeAll(async () => {
         at("checkout.commonjs", { module: checkout }),
         at("checkout.esm", { module: checkoutModule }),
         at("videos", { module: "test/local/handlers/middleware.mjs", export: "transcode" }),
+        at("subscription://app:all", {
+          module: "test/local/handlers/middleware.mjs",
+          export: "archive",
+          timeoutSeconds: 60,
+          batchSize: 50,
+          maxBatchingWindowSeconds: 2,
+        }),
         at("topic://news", { module: "test/local/handlers/middleware.mjs", timeoutSeconds: 60 }),
       ],
     },
@@ -137,6 +145,16 @@ describe.concurrent("a handler", () => {
       crash: expect.stringContaining("delivery 2 failed with Error: ffmpeg exited with 137"),
       later: expect.stringContaining("delivery 2 was postponed"),
     });
+  });
+
+  test("on a durable subscription gets another broker's messages in batches", async () => {
+    const batches: string[][] = [];
+    await us.consume("archived", (message) => void batches.push(message.json()));
+    const prices = Array.from({ length: 30 }, (_, index) => `price ${index}`);
+    await Promise.all(prices.map((price) => us.publish("prices", price)));
+    await vi.waitUntil(() => batches.flat().length >= prices.length, longWait);
+    expect(batches.flat().sort()).toEqual(prices.sort());
+    expect(batches.length).toBeLessThan(prices.length);
   });
 
   test("on a topic uses connect, the middleware and once without arguments", async () => {

@@ -1,0 +1,37 @@
+import type { Context } from "aws-lambda";
+import { SpanMqError } from "../shared/errors.ts";
+import { withDeadline } from "../shared/waiting.ts";
+
+const defaultMarginMs = 500;
+const maxTimerMs = 2 ** 31 - 1;
+
+export interface DeadlineOptions {
+  /**
+   * How long before its timeout the function stops waiting for handlers. It has this time to run
+   * its remaining code, and to acknowledge the finished messages.
+   * @default 500, or a quarter of the remaining time if that is less
+   */
+  readonly timeoutMarginMs?: number;
+}
+
+/** A test may pass no context, or one without a deadline. */
+export function getRemainingMs(context: unknown): number {
+  const lambda = context as Partial<Context> | undefined;
+  return lambda?.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY;
+}
+
+/** Waits for `work` until the function has to respond. Returns whether it has finished. */
+export function finishInTime(
+  work: Promise<unknown>,
+  remainingMs: number,
+  marginMs: number = Math.min(defaultMarginMs, remainingMs / 4),
+): Promise<boolean> {
+  const finished = work.then(() => true);
+  const limitMs = Math.max(0, remainingMs - marginMs);
+  return limitMs < maxTimerMs ? withDeadline(finished, limitMs, false) : finished;
+}
+
+export function timeoutError(unfinishedCount: number): SpanMqError {
+  const text = `the function timed out: ${unfinishedCount} messages will be redelivered`;
+  return new SpanMqError(text, { code: "TIMEOUT" });
+}
