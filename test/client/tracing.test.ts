@@ -17,7 +17,7 @@ import type { Context } from "aws-lambda";
 import { build } from "esbuild";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { createConnection } from "../../client/connection.ts";
-import { type Handler, type SpanMqEvent, spanmqMiddleware } from "../../client/index.ts";
+import { type Handler, workerMiddleware } from "../../client/index.ts";
 import { advance, FakeBroker, useFakeClock } from "./fake-broker.ts";
 import { errors, withDirectRoute } from "./producer/direct-network.ts";
 
@@ -216,6 +216,12 @@ describe("handling", () => {
     expect(span.links[1]?.context).toEqual(spanNamed("invocation").spanContext());
   });
 
+  test("records a message of a Lambda batch in its sender's trace", async () => {
+    await broker.connection.send("jobs", "a");
+    await invoke(broker.sent, () => {}, "consumeBatch");
+    expectProcessedAfter("send queue://jobs");
+  });
+
   test("replaces the trace fields in the properties that a handler passes on", async () => {
     const baggage = propagation.createBaggage({ tenant: { value: "old" } });
     await context.with(propagation.setBaggage(context.active(), baggage), () =>
@@ -287,7 +293,11 @@ function expectProcessedAfter(sendSpanName: string) {
 }
 
 /** Delivers sent messages to a Lambda function, as SQS records. */
-async function invoke(sent: readonly Sent[], handler: Handler): Promise<void> {
+async function invoke(
+  sent: readonly Sent[],
+  handler: Handler,
+  method: "consume" | "consumeBatch" = "consume",
+): Promise<void> {
   const destination = { kind: "queue", name: "jobs" } as const;
   const Records = sent.map((entry, index) => ({
     messageId: `m${index}`,
@@ -303,8 +313,8 @@ async function invoke(sent: readonly Sent[], handler: Handler): Promise<void> {
     ),
   }));
   const lambda = middy()
-    .use(spanmqMiddleware({ network: "test", broker: "a" }))
-    .handler((event: SpanMqEvent) => event.consume(handler));
+    .use(workerMiddleware({ network: "test", broker: "a" }))
+    .handler((event) => event[method](handler as never));
   const invocation = { getRemainingTimeInMillis: () => 60_000 } as Context;
   expect(await lambda({ Records } as never, invocation)).toEqual({ batchItemFailures: [] });
 }
