@@ -143,6 +143,18 @@ export function countConsumers(consumers: readonly ConsumerInfo[], key: string):
     .reduce((sum, { count }) => sum + count, 0);
 }
 
+/** Returns "paused", "closing" or both, if the destination has consumers and none of them receives. */
+export function describeStopped(
+  consumers: readonly ConsumerInfo[],
+  key: string,
+): string | undefined {
+  const matches = createNameMatcher(key);
+  const states = new Set(
+    consumers.filter(({ destination }) => matches(destination)).map(({ stopped }) => stopped),
+  );
+  return states.size === 0 || states.has(undefined) ? undefined : [...states].join(" or ");
+}
+
 export async function readDurables(
   { stateStore, config, addresses }: AdminBroker,
   connections: readonly ConnectionRecord[],
@@ -206,10 +218,11 @@ function findBridgeQueue({ jmsBridges = [] }: BrokerConfig, key: DurableKey): st
 
 function describeClient(
   config: BrokerConfig,
-  { connection, client, refused, failures }: ConnectionRecord,
+  { connection, client, refused, failures, stopped }: ConnectionRecord,
   spec: ConsumerSpec,
 ): ConsumerInfo {
   const rejection = refused?.find(({ consumer }) => consumer === spec.id);
+  const stop = stopped?.find(({ consumer }) => consumer === spec.id);
   const failure = failures?.find(({ consumer }) => consumer === spec.id);
   const failing = failure && {
     messageId: failure.messageId,
@@ -230,6 +243,7 @@ function describeClient(
     ...(spec.exclusive && { exclusive: true }),
     ...(spec.shared && spec.durable && { shared: formatSubscriptionName(spec.durable) }),
     ...(rejection && { rejected: rejection.why }),
+    ...(stop && { stopped: stop.state }),
     ...(failing && { failing }),
   };
 }

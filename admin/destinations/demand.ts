@@ -3,6 +3,7 @@ import { getRemoteDemandScope, patternScope } from "../../core/broker/control/sh
 import { remoteDemandRows } from "../../core/broker/state/rows.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import type { RemoteDemandRecord } from "../../core/demand/demand.ts";
+import { isPaused } from "../../core/demand/paused.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { createNameMatcher, parseName } from "../shared/names.ts";
@@ -23,6 +24,7 @@ export async function listDemand(
         groups
           // A peer also publishes the demand that it learned from this broker.
           .filter(({ path }) => !path.includes(from))
+          .filter((group) => !isPaused(group))
           .map(({ origin, path, count, priority, selectors, durable }) => ({
             broker: from,
             link,

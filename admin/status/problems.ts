@@ -4,7 +4,7 @@ import { listTopicStandbys } from "../../core/config/journals.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import type { LinkFacts } from "../../core/explain/facts.ts";
 import { isForced } from "../../core/link/promotion.ts";
-import { countConsumers } from "../destinations/consumers.ts";
+import { countConsumers, describeStopped } from "../destinations/consumers.ts";
 import { createNameMatcher } from "../shared/names.ts";
 import { sumDepth } from "../shared/queues.ts";
 import type { StandbyReport } from "../standby/status.ts";
@@ -74,6 +74,7 @@ export function findProblems(
         "backlog",
         checkFifoWait(queue, report, now) ??
           checkBacklog(queue, report, homes) ??
+          checkStopped(queue, report) ??
           checkDurable(queue, report, reports),
       );
   }
@@ -252,6 +253,23 @@ function checkBacklog(
   return toWarning(
     `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where it has no consumer.`,
     ["why", destination, "--from", broker],
+  );
+}
+
+function checkStopped(
+  { destination, consumer, depth }: MeasuredQueue,
+  { status: { broker }, consumers }: BrokerReport,
+): Finding {
+  if (!depth?.waiting) return undefined;
+  const readers = consumers.filter(
+    ({ id, durable, shared }) => !consumer || [id, durable, shared].includes(consumer),
+  );
+  const state = describeStopped(readers, destination);
+  if (state === undefined) return undefined;
+  return toWarning(
+    `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where ` +
+      `${consumer ? `consumer ${consumer}` : "every consumer"} is ${state}.`,
+    ["consumers", destination, "--broker", broker],
   );
 }
 

@@ -26,7 +26,12 @@ import { isLive, isSubscribed } from "../../core/presence/connection.ts";
 import { buildDeclaredPresence } from "../../core/presence/consumers.ts";
 import type { ConnectionRecord, PresenceRecord } from "../../core/presence/presence.ts";
 import type { SubscriptionTarget } from "../../core/routing/plan.ts";
-import { listUnserved, readConnections, readConsumers } from "../destinations/consumers.ts";
+import {
+  describeStopped,
+  listUnserved,
+  readConnections,
+  readConsumers,
+} from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import { sampleWaiting } from "../scheduled/search.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -105,6 +110,7 @@ export async function readFacts(
       nextDueAt: records[0].deliveryTime,
     },
     handlerErrors,
+    stoppedConsumers: describeStopped(registered, snapshot.key),
     subscriberError,
     sendFaults: listSendFaults(faults, destination, presences),
     orderFaults: faults.filter(({ orderOf }) => orderOf === snapshot.key),

@@ -3,7 +3,7 @@ import { findHomedQueue, findHomeRoute, type HomedQueue } from "../../core/confi
 import { getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { createBlocker, type FlowCause } from "../../core/explain/cause.ts";
-import { explainFailingHandlers } from "../../core/explain/consumers.ts";
+import { explainFailingHandlers, explainStoppedConsumers } from "../../core/explain/consumers.ts";
 import type { FlowQuestion } from "../../core/explain/facts.ts";
 import { explainOutage } from "../../core/explain/forwarding.ts";
 import {
@@ -90,6 +90,7 @@ function explainConsumers(question: FlowQuestion, home: BrokerId): FlowCause[] {
   if (!facts) return [];
   if (!facts.consumers.some(({ sharesQueue }) => sharesQueue))
     return [explainUnconsumedHome(destination, home)];
+  if (facts.stoppedConsumers) return explainStoppedConsumers(question, home);
   const limit = getDeliveryLimit(facts.config.destinationPolicies ?? [], destination);
   return explainFailingHandlers(question, home).map((cause) => ({
     ...cause,

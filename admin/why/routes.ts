@@ -13,6 +13,7 @@ import {
   explainNoConsumer,
   explainPoller,
   explainSimilarNames,
+  explainStoppedConsumers,
 } from "../../core/explain/consumers.ts";
 import { explainDemand, explainSelectors } from "../../core/explain/demand.ts";
 import { explainDemotion } from "../../core/explain/demotion.ts";
@@ -184,6 +185,7 @@ function explainReceivers(question: RouteQuestion, to: BrokerId, path: Path): Fl
     const acceptsAll = consumers.some(({ sharesQueue }) => sharesQueue);
     return [
       ...(acceptsAll ? [] : explainSelectors(question, consumers)),
+      ...explainStoppedConsumers(question, to),
       ...explainFailingHandlers(question, to),
       ...explainSimilarNames(question, { onlyUnconsumed: true }),
     ];

@@ -85,6 +85,7 @@ async function runDurables(
 function formatNotes(consumer: ConsumerInfo): string {
   const { failing, rejected, getsNothingFrom, exclusive, durable, shared, selector } = consumer;
   const notes = [
+    consumer.stopped,
     failing && "failing",
     rejected && `rejected: ${rejected}`,
     getsNothingFrom && `gets nothing from ${getsNothingFrom.join(" or ")} (see "spanmq status")`,

@@ -16,7 +16,7 @@ export type DemandUse = "routing" | "publishing";
  *
  * All groups of a topic are folded. For a queue, only the peer's own consumers are, unless
  * `conduitNetworkQueueSubscriptions` is set. With `conduitSelectors: "ignore"`, selectors are
- * dropped, as in ActiveMQ.
+ * dropped, as in ActiveMQ. Paused consumers are not folded, because routing leaves them out.
  *
  * The result keeps every group, so that other brokers can still check each path. The first folded
  * group gets count 1 and the union of the selectors. The other folded groups get count 0. When
@@ -35,7 +35,8 @@ export function foldDemand(
       : groups;
   // A path of one broker means that the consumers are connected to the peer itself.
   const isFoldable = (group: DemandGroup): boolean =>
-    kind === "topic" || group.path.length === 1 || connector.conduitNetworkQueueSubscriptions;
+    group.withdrawal !== "paused" &&
+    (kind === "topic" || group.path.length === 1 || connector.conduitNetworkQueueSubscriptions);
   const folded = effectiveGroups.filter(isFoldable).toSorted(byPriority);
   // The first group keeps all its selectors, because they stay on the same path.
   const union = mergeSelectors(

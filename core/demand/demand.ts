@@ -1,5 +1,6 @@
 import type { DestinationKey } from "../destination/destination.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
+import type { Withdrawal } from "../presence/presence.ts";
 
 /**
  * Demand tells a broker's peers which destinations have consumers, so that they forward messages. A
@@ -27,6 +28,8 @@ export interface DemandGroup {
   readonly durable?: Durability;
   /** Set for exclusive consumers: when the oldest connected, in epoch milliseconds. */
   readonly exclusiveSince?: number;
+  /** Queues: the consumers attract no new messages. Brokers before 0.5 still send to them. */
+  readonly withdrawal?: Withdrawal;
   /** The origin's queue has the `direct` policy, and all its messages go to these consumers. */
   readonly direct?: true;
 }

@@ -9,7 +9,7 @@ import { exceedsSelectorLimit } from "./selectors.ts";
 
 type ConsumerSummary = Pick<
   DemandGroup,
-  "priority" | "count" | "selectors" | "durable" | "exclusiveSince"
+  "priority" | "count" | "selectors" | "durable" | "exclusiveSince" | "withdrawal"
 >;
 
 const tombstoneLifetimeMs = 24 * 3_600_000;
@@ -75,12 +75,12 @@ export function shouldPublishDemand(
 }
 
 function summarizeConsumers(presence: readonly PresenceRecord[], now: number): ConsumerSummary[] {
-  const groups = groupBy(presence, ({ priority, selector, durable, exclusiveSince }) =>
-    JSON.stringify([priority, selector, durable && true, exclusiveSince !== undefined]),
+  const groups = groupBy(presence, ({ priority, selector, durable, exclusiveSince, withdrawal }) =>
+    JSON.stringify([priority, selector, durable && true, exclusiveSince !== undefined, withdrawal]),
   );
   return [...groups.values()].map((consumers) => {
     // A group is never empty. The default only satisfies the compiler.
-    const [{ priority, selector, durable } = { priority: 0 }] = consumers;
+    const [{ priority, selector, durable, withdrawal } = { priority: 0 }] = consumers;
     const count = consumers.reduce((sum, consumer) => sum + consumer.count, 0);
     const exclusiveTimes = consumers.flatMap(({ exclusiveSince }) => exclusiveSince ?? []);
     return {
@@ -89,6 +89,7 @@ function summarizeConsumers(presence: readonly PresenceRecord[], now: number): C
       ...(selector !== undefined && { selectors: [selector] }),
       ...(durable && { durable: computeDurability(consumers, now) }),
       ...(exclusiveTimes.length > 0 && { exclusiveSince: Math.min(...exclusiveTimes) }),
+      ...(withdrawal && { withdrawal }),
     };
   });
 }
@@ -110,9 +111,11 @@ function buildGroupId({
   selectors = [],
   durable,
   exclusiveSince,
+  withdrawal,
 }: ConsumerSummary): string {
   const prefix = (durable ? "durable " : "") + (exclusiveSince === undefined ? "" : "exclusive ");
-  return [`${prefix}priority ${priority}`, ...selectors].join(" where ");
+  const suffix = withdrawal ? ` ${withdrawal}` : "";
+  return [`${prefix}priority ${priority}${suffix}`, ...selectors].join(" where ");
 }
 
 /** Reads the selector of a group's own consumers from the group's id. */

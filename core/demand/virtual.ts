@@ -20,8 +20,10 @@ export function computeVirtualDemand(
   now: number,
 ): DemandGroup[] {
   // Selectors are dropped, because a target queue must also collect the messages that its current
-  // consumers reject.
-  const unfiltered = presence.map(({ selector: _, ...consumer }) => consumer);
+  // consumers reject. It also collects messages during a pause.
+  const unfiltered = presence.map(
+    ({ selector: _, withdrawal: _withdrawal, ...consumer }) => consumer,
+  );
   return computeLocalDemand(self, unfiltered, now).map((demand) => ({
     ...demand,
     group: `${type} ${demand.group}`,

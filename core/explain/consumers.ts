@@ -19,6 +19,25 @@ export function explainNoConsumer(question: FlowQuestion, to?: BrokerId): FlowCa
   return [missing, ...explainSimilarNames(question), ...explainPoller(question, to)];
 }
 
+/** A topic's messages still reach the queue of a paused subscriber, so that is only a note. */
+export function explainStoppedConsumers(
+  { message: { destination }, brokers }: FlowQuestion,
+  to: BrokerId,
+): FlowCause[] {
+  const state = brokers.get(to)?.stoppedConsumers;
+  if (state === undefined) return [];
+  const key = toDestinationKey(destination);
+  return [
+    (destination.kind === "queue" ? createBlocker : createNote)(
+      "no-consumer",
+      to,
+      `Every consumer of ${key} at ${to} is ${state}.`,
+      "Resume a paused consumer in its application, or start another.",
+      ["consumers", key, "--broker", to],
+    ),
+  ];
+}
+
 /** A message that reaches a failing handler looks undelivered, although its route works. */
 export function explainFailingHandlers(
   { message, brokers }: FlowQuestion,

@@ -35,6 +35,8 @@ export interface BrokerFacts {
   readonly scheduled?:
     | { readonly count: number; readonly isComplete: boolean; readonly nextDueAt: number }
     | undefined;
+  /** Set if no consumer there receives. Continues the sentence "Every consumer is ...". */
+  readonly stoppedConsumers?: string | undefined;
   /** The errors of handlers that keep failing on the destination's messages. */
   readonly handlerErrors?: readonly string[];
   /** The lasting failures of sends to the destination, or to the queue of one of its subscribers. */

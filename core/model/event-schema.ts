@@ -107,6 +107,11 @@ const consumer = z
       splitComposite(toDestination(spec.destination)).every(({ kind }) => kind === "topic"),
     "only topics have durable subscriptions",
   );
+const stoppedConsumer = z.object({
+  consumer: nonEmptyString,
+  state: z.enum(["paused", "closing"]),
+  keepsGroups: flag,
+});
 const handlerFailure = z.object({
   consumer: nonEmptyString,
   messageId: z.string(),
@@ -130,6 +135,7 @@ const connectionState: z.ZodType<ConnectionState> = z.object({
   sendsReceipts: z.boolean().exactOptional(),
   approvalToken: nonEmptyString.exactOptional(),
   // A malformed report must not cost the connection its lease.
+  stopped: z.array(stoppedConsumer).optional().catch(undefined),
   failures: z.array(handlerFailure).optional().catch(undefined),
   client: z
     .object({

@@ -61,7 +61,7 @@ function findRemoteRank(
 }
 
 /** Consumers with a count of 0 were merged into a conduit, which may have wider selectors. */
-function represents(link: LinkCandidate, group: DemandGroup): boolean {
+export function represents(link: LinkCandidate, group: DemandGroup): boolean {
   return coversSelectors([link], group) && (group.count === 0 || coversSelectors([group], link));
 }
 

@@ -58,8 +58,14 @@ export function evaluateConnectionEvent(
   // Use the clock too: routing may have dropped the connection before its phase was updated.
   const hadExpired = stored?.phase !== "live" || getConnectionPhase(stored, now) !== "live";
   const hasNewConsumer = after.some((presence) => !keysBefore.has(getPresenceKey(presence)));
+  const hasPausedOrResumed = JSON.stringify(stored?.stopped) !== JSON.stringify(state.stopped);
   const changed =
-    isRedelivery || unreconciled.length > 0 || gone.length > 0 || hasNewConsumer || hadExpired;
+    isRedelivery ||
+    unreconciled.length > 0 ||
+    gone.length > 0 ||
+    hasNewConsumer ||
+    hasPausedOrResumed ||
+    hadExpired;
   // On a redelivery, the stored record no longer lists the consumers that this event removed. Their
   // destinations are known only from `stored.touched`.
   const touched = new Set<DestinationKey>([

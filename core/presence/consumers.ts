@@ -9,14 +9,20 @@ import {
 import { getDurableId, getSubscriberQueueName } from "../destination/durable-queue.ts";
 import { isPattern } from "../destination/filter.ts";
 import { getDurableConsumerQueue, isDurable } from "./durable.ts";
-import type { ConnectionState, ConsumerSpec, PresenceRecord } from "./presence.ts";
+import type {
+  ConnectionState,
+  ConsumerSpec,
+  PresenceRecord,
+  StoppedConsumer,
+  Withdrawal,
+} from "./presence.ts";
 
 /**
  * Builds a connection's presence records, each of which says that one consumer reads one
  * destination. A consumer of a composite destination gets one record per part.
  */
 export function buildClientPresence(
-  { connection, consumers }: Pick<ConnectionState, "connection" | "consumers">,
+  { connection, consumers, stopped }: Pick<ConnectionState, "connection" | "consumers" | "stopped">,
   leaseUntil: number,
 ): PresenceRecord[] {
   return consumers.flatMap((consumer) => {
@@ -24,6 +30,8 @@ export function buildClientPresence(
     // Each member of a non-durable shared subscription is an ordinary subscriber, with one queue.
     const durable = consumer.durable?.transient ? undefined : consumer.durable;
     const { exclusive, exclusiveSince, ownsGroups } = consumer;
+    const stop = stopped?.find((entry) => entry.consumer === id);
+    const withdrawal = stop && getWithdrawal(consumer, stop);
     return splitComposite(toDestination(destination)).map((part) => {
       // The shared queue cannot serve topics or patterns, or choose between its consumers.
       const needsClientQueue =
@@ -43,10 +51,20 @@ export function buildClientPresence(
         ...(selector !== undefined && { selector }),
         ...(durable && { durable }),
         ...(exclusiveSince !== undefined && part.kind === "queue" && { exclusiveSince }),
+        ...(withdrawal && part.kind === "queue" && { withdrawal }),
         ...(needsClientQueue ? { ownQueue: getClientQueueName(connection, consumer, part) } : {}),
       };
     });
   });
+}
+
+/** A paused exclusive consumer keeps attracting messages, because no other consumer may have them. */
+function getWithdrawal(
+  { exclusive }: ConsumerSpec,
+  { state, keepsGroups }: StoppedConsumer,
+): Withdrawal | undefined {
+  if (exclusive) return state === "closing" ? "finishing" : undefined;
+  return keepsGroups ? "finishing" : "paused";
 }
 
 /**

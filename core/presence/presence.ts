@@ -59,6 +59,11 @@ export interface ConnectionState {
   readonly approvalToken?: string;
   /** With `restrictConsumers`: the id of the sender's IAM role or user. The broker sets it. */
   readonly owner?: string;
+  /**
+   * The consumers that receive nothing at present. Brokers before 0.5 ignore this field, whereas
+   * they would reject a new field of a consumer.
+   */
+  readonly stopped?: readonly StoppedConsumer[] | undefined;
   /** For operators only. Routing ignores it. */
   readonly failures?: readonly HandlerFailure[] | undefined;
   /** For operators only. Older clients do not send it, and older brokers do not store it. */
@@ -66,6 +71,20 @@ export interface ConnectionState {
     | { readonly host: string; readonly clientID?: string; readonly name?: string }
     | undefined;
 }
+
+export interface StoppedConsumer {
+  /** The consumer id. */
+  readonly consumer: string;
+  readonly state: "paused" | "closing";
+  /** It owns message groups, and its handlers are still running. */
+  readonly keepsGroups?: true;
+}
+
+/**
+ * Why a queue's consumer attracts no new messages. A `finishing` one keeps its groups or its
+ * exclusive ownership until its handlers end. A `paused` one keeps nothing, and may be closing.
+ */
+export type Withdrawal = "paused" | "finishing";
 
 /** The latest failure of a consumer's handler on a redelivered message. */
 export interface HandlerFailure {
@@ -133,6 +152,7 @@ export interface PresenceRecord {
   readonly ownQueue?: string;
   /** Set for an exclusive consumer: when it connected, in epoch milliseconds. */
   readonly exclusiveSince?: number;
+  readonly withdrawal?: Withdrawal;
   /** Set for a durable subscription, which remains after its subscriber's lease ends. */
   readonly durable?: DurableKey;
   /**

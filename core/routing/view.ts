@@ -66,6 +66,8 @@ interface CandidateBase {
   readonly weight: number;
   /** Set for an exclusive consumer, and for a link that leads to one. */
   readonly exclusive?: ExclusiveRank;
+  /** Its consumers keep what they own until their handlers end, and get nothing else. */
+  readonly isFinishing?: true;
   /** A message must match any of these. If absent, all messages match. */
   readonly selectors?: readonly string[];
 }
@@ -88,6 +90,8 @@ export interface DestinationView {
   readonly destination: Destination;
   /** For a queue, all possible receivers. For a topic, the links that lead to subscribers. */
   readonly candidates: readonly Candidate[];
+  /** Queues: set while consumers are paused. A virtual topic still makes the copies that they select. */
+  readonly paused?: { readonly selectors?: readonly string[] };
   /** Topics: this broker has a client, declared or native SNS subscription. */
   readonly localSubscribers: boolean;
   /** Topics: absent until the subscriptions are first listed, and in views from older versions. */

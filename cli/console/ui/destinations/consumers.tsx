@@ -76,13 +76,14 @@ function Client({ id, connection = id, name, clientID, host }: ConsumerInfo): VN
   );
 }
 
-function ConsumerState({ failing, rejected }: ConsumerInfo): VNode {
+function ConsumerState({ failing, rejected, stopped }: ConsumerInfo): VNode {
   if (rejected)
     return (
       <div class="details">
         <Badge tone="error">rejected</Badge> {rejected}
       </div>
     );
+  if (stopped) return <Badge tone="warning">{stopped}</Badge>;
   if (!failing) return <Badge tone="ok">registered</Badge>;
   return (
     <div class="details">

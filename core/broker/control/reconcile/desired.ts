@@ -6,6 +6,7 @@ import { hasSqsRedrive } from "../../../config/redelivery.ts";
 import type { DemandGroup } from "../../../demand/demand.ts";
 import { findDirectRoute } from "../../../demand/direct.ts";
 import { computeLinkDemand, type LinkSource } from "../../../demand/link-demand.ts";
+import { separatePaused } from "../../../demand/paused.ts";
 import { computeLocalDemand, shouldPublishDemand } from "../../../demand/publish.ts";
 import { computeVirtualDemand } from "../../../demand/virtual.ts";
 import { isAdvisoryTopic } from "../../../destination/advisory-topic.ts";
@@ -13,6 +14,7 @@ import { isPattern } from "../../../destination/filter.ts";
 import type { LinkId } from "../../../ids.ts";
 import { getCurrentHome } from "../../../link/home.ts";
 import { markExclusiveCandidates } from "../../../ownership/exclusive.ts";
+import { markFinishingCandidates } from "../../../ownership/finishing.ts";
 import { isLive, isSubscribed } from "../../../presence/connection.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
 import type { DestinationView, LinkCandidate } from "../../../routing/view.ts";
@@ -106,7 +108,7 @@ function markDirect(group: DemandGroup): DemandGroup {
 function planQueueRouting(
   snapshot: DestinationSnapshot,
   live: readonly PresenceRecord[],
-  demand: DemandByLink,
+  fullDemand: DemandByLink,
 ): Routing {
   const { destination } = snapshot;
   const homedQueue = findHomedQueue(snapshot.config, destination);
@@ -114,11 +116,13 @@ function planQueueRouting(
     const homeRouting = buildHomeRouting(snapshot, homedQueue, live);
     return { ...noRouting, view: { destination, ...homeRouting, localSubscribers: false } };
   }
+  const { active, demand, paused } = separatePaused(live, fullDemand);
   const receivers = [
-    ...buildLocalCandidates(live, hasSqsRedrive(snapshot.config, destination)),
+    ...buildLocalCandidates(active, hasSqsRedrive(snapshot.config, destination)),
     ...buildLinkCandidates(demand, getStoppedLinks(snapshot)),
   ];
-  const candidates = markExclusiveCandidates(receivers, snapshot.config.broker, live, demand);
+  const ranked = markExclusiveCandidates(receivers, snapshot.config.broker, active, demand);
+  const candidates = markFinishingCandidates(ranked, active, demand);
   const demotion = findOwnDemotion(snapshot);
   const routing = demotion ? buildDemotedRouting(snapshot, demotion) : { candidates };
   const directRoute = demotion
@@ -132,7 +136,13 @@ function planQueueRouting(
   return {
     ...noRouting,
     ownQueues: destination.kind === "queue" ? live.flatMap(({ ownQueue }) => ownQueue ?? []) : [],
-    view: { destination, ...routing, localSubscribers: false, ...directRoute },
+    view: {
+      destination,
+      ...routing,
+      localSubscribers: false,
+      ...directRoute,
+      ...(paused && { paused }),
+    },
   };
 }
 

@@ -21,7 +21,7 @@ export function hasConsumers(
   { exactPresence, patternPresence, subscriptions }: DestinationSnapshot,
   view: DesiredState["view"],
 ): boolean {
-  if (view && hasRoutes(view)) return true;
+  if (view && (hasRoutes(view) || view.paused)) return true;
   return exactPresence.length + patternPresence.length + subscriptions.length > 0;
 }
 

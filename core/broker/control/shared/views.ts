@@ -35,6 +35,7 @@ function toCanonicalJson(content: ViewContent): string {
   return JSON.stringify([
     content.destination.kind,
     content.destination.name,
+    content.paused,
     content.localSubscribers,
     content.subscribers,
     content.choosy,

@@ -15,6 +15,7 @@ import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { Hash, Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { findExclusiveOwner, listRoutesToOwner } from "../../../ownership/exclusive.ts";
+import { withoutFinishing } from "../../../ownership/finishing.ts";
 import { isPlannedReceiver } from "../../../ownership/groups.ts";
 import { createPolicyResolver } from "../../../policy/policy.ts";
 import type { DepthEstimates } from "../../../ports/queues.ts";
@@ -292,7 +293,11 @@ function routeQueueMessage(
   const owner = context.groupOwners?.get(message);
   if (owner === "unavailable")
     return { route: "plan", plan: { action: "retry", reason: "group-unavailable" } };
-  const view = owner ? { ...matchingView, candidates: [owner] } : matchingView;
+  const choices = owner ? [owner] : matchingView.candidates;
+  const view = {
+    ...matchingView,
+    candidates: withoutFinishing(choices, owner, fullView.candidates),
+  };
   const openBreakers = listOpenBreakers(context.openBreakers, { fifo: false });
   return routeAroundOpenBreakers(openBreakers, message, view, {
     ...options,

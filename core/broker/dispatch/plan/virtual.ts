@@ -171,7 +171,8 @@ async function listConsumerQueues(
     // A wildcard consumer's queue may not exist yet. The message creates it and is then planned
     // again.
     const view = queueViews.get(toDestinationKey(queue));
-    return !view || view.candidates.some((candidate) => matchesSelectors(candidate, message));
+    if (!view || (view.paused && matchesSelectors(view.paused, message))) return true;
+    return view.candidates.some((candidate) => matchesSelectors(candidate, message));
   });
 }
 

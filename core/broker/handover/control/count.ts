@@ -137,7 +137,7 @@ async function sendOver(
 /** Lists where this broker may have put the messages that came through the `upstream` brokers. */
 function listOnwardRoutes(
   config: BrokerConfig,
-  { destination, candidates, handover, demotion }: DestinationView,
+  { destination, candidates, handover, demotion, paused }: DestinationView,
   upstream: readonly BrokerId[],
   now: number,
 ): FifoRoute[] {
@@ -161,8 +161,9 @@ function listOnwardRoutes(
   const routes = [...current, ...former].filter(({ to }) => to !== "queue");
   // Nobody should wait for a backlog that cannot move. Counting one that waits for a link, and
   // has only this broker's own messages, could make two brokers wait for each other. A reserved
-  // backlog also gets the messages that consumers leave behind, which can be a peer's.
-  const canMove = onward.length > 0 || mayReplay;
+  // backlog also gets the messages that consumers leave behind, which can be a peer's. A paused or
+  // closing consumer may still be handling messages of the backlog.
+  const canMove = onward.length > 0 || mayReplay || paused !== undefined;
   const waitsForLink =
     handover !== undefined &&
     hasFormerRoute(handover, "link") &&
