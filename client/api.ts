@@ -84,7 +84,7 @@ export interface Connection extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** What `connect` returns. Applications implement `Connection` in fakes, so it gains no methods. */
+/** Adds scheduling. Applications implement `Connection` in fakes, so it gains no methods. */
 export interface SpanMqConnection extends Connection {
   /**
    * Cancels a scheduled message that this broker accepted. Once this resolves, the message is never

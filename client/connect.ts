@@ -1,8 +1,7 @@
 import { openWithPools, poolsOption } from "../aws/shared/pool-group.ts";
 import { maxClientNameLength } from "../core/presence/presence.ts";
-import type { SpanMqConnection } from "./api.ts";
 import { createConnection } from "./connection.ts";
-import type { FailoverOptions, SpanMqFailoverConnection } from "./failover/api.ts";
+import type { FailoverOptions, WorkerFailoverConnection } from "./failover/api.ts";
 import { connectWithFailover } from "./failover/connect.ts";
 import { openContext } from "./open-context.ts";
 import { createConnectionId } from "./shared/context.ts";
@@ -17,6 +16,7 @@ import { maxLingerMs } from "./shared/linger.ts";
 import type { ConnectOptions } from "./shared/options.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
 import { checkInteger } from "./shared/validation.ts";
+import type { WorkerConnection } from "./worker/api.ts";
 
 /**
  * Connects to one of several brokers, and moves to another when that broker fails.
@@ -28,7 +28,7 @@ import { checkInteger } from "./shared/validation.ts";
  *   brokers: [{ broker: "eu", region: "eu-west-1" }, { broker: "us", region: "us-east-1" }],
  * });
  */
-export function connect(options: FailoverOptions): Promise<SpanMqFailoverConnection>;
+export function connect(options: FailoverOptions): Promise<WorkerFailoverConnection>;
 /**
  * Connects to the broker that `SPANMQ_NETWORK` and `SPANMQ_BROKER` name, unless the options name
  * another. `addProducer`, `addConsumer` and `spanmq local` set those variables.
@@ -36,7 +36,7 @@ export function connect(options: FailoverOptions): Promise<SpanMqFailoverConnect
  * @example
  * const connection = await connect();
  */
-export function connect(options?: Partial<ConnectOptions>): Promise<SpanMqConnection>;
+export function connect(options?: Partial<ConnectOptions>): Promise<WorkerConnection>;
 /**
  * Connects to a broker. This costs one DynamoDB read.
  *
@@ -46,10 +46,10 @@ export function connect(options?: Partial<ConnectOptions>): Promise<SpanMqConnec
  * await connection.consume("queue://orders.new", async ({ text }) => console.log(text));
  * process.once("SIGTERM", () => connection.close());
  */
-export function connect(options: ConnectOptions): Promise<SpanMqConnection>;
+export function connect(options: ConnectOptions): Promise<WorkerConnection>;
 export async function connect(
   given: Partial<ConnectOptions> | FailoverOptions = {},
-): Promise<SpanMqConnection> {
+): Promise<WorkerConnection> {
   requireOptions("connect", given);
   const { lingerMs } = given;
   checkInteger("lingerMs", lingerMs, 0, maxLingerMs);

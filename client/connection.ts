@@ -8,7 +8,6 @@ import { removeDurable, resolveDurableTopic, toSubscriptionKey } from "./consume
 import type { Handler, MessageHandler } from "./consumer/handler.ts";
 import { waitUntilReady } from "./consumer/ready.ts";
 import { ConsumerRegistry } from "./consumer/registry.ts";
-import { applySchema, type StandardSchema } from "./consumer/schema.ts";
 import { parseDurableOptions, parseSharedOption } from "./consumer/sharing.ts";
 import { sendUnlessAborted } from "./producer/abort.ts";
 import { serializeBody } from "./producer/body.ts";
@@ -33,6 +32,8 @@ import { TaskSet } from "./shared/tasks.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
 import { createSharedController } from "./shared/waiting.ts";
 import { traceHandler } from "./tracing/spans.ts";
+import type { WorkerConnection } from "./worker/api.ts";
+import { withWorkers } from "./worker/connection.ts";
 
 /** A connection, with the parts of it that failover uses directly. */
 export interface ConnectionParts {
@@ -55,8 +56,8 @@ export interface ConnectionParts {
 export function createConnection(
   context: ConnectionContext,
   signal?: AbortSignal,
-): SpanMqConnection {
-  return createConnectionParts(context, signal).connection;
+): WorkerConnection {
+  return withWorkers(createConnectionParts(context, signal).connection, context.onProblem, signal);
 }
 
 export function createConnectionParts(
@@ -94,11 +95,9 @@ export function createConnectionParts(
     context.homes?.stop();
     requester.close();
     const inboxClosed = inbox.close();
-    try {
-      await consumers.unregisterAll();
-    } finally {
-      await Promise.all([pendingCalls.drain(), inboxClosed]);
-    }
+    // The lease expires anyway, and a signal handler could not catch the error.
+    await consumers.unregisterAll().catch(context.onProblem);
+    await Promise.all([pendingCalls.drain(), inboxClosed]);
   }
 
   function checkOpen(): void {
@@ -129,8 +128,9 @@ export function createConnectionParts(
     return submission.complete(options);
   }
 
-  function prepareHandler(handler: Handler<never>, schema?: StandardSchema): MessageHandler {
-    return traceHandler(context.config.broker, applySchema(handler, schema), "poll");
+  /** `withWorkers` has already applied the schema. */
+  function prepareHandler(handler: Handler<never>): MessageHandler {
+    return traceHandler(context.config.broker, handler as MessageHandler, "poll");
   }
 
   async function addConsumer(
@@ -139,7 +139,7 @@ export function createConnectionParts(
     options: ConsumeOptions & SubscribeOptions<unknown, string>,
     shared?: DurableKey,
   ): Promise<Consumer> {
-    const handler = prepareHandler(typedHandler, options.schema);
+    const handler = prepareHandler(typedHandler);
     return isTemporary(destination)
       ? temporaries.addConsumer(destination, handler, options)
       : consumers.add(destination, handler, options, shared);
@@ -203,7 +203,7 @@ export function createConnectionParts(
       checkOpen();
       checkDestination(topic);
       checkOptions("consumer", options);
-      const handler = prepareHandler(typedHandler, options?.schema);
+      const handler = prepareHandler(typedHandler);
       const durable = parseDurableOptions(context, subscriptionName, options ?? {});
       const destination = await resolveDurableTopic(context, durable, topic);
       checkOpen();

@@ -11,6 +11,7 @@ export type {
   FailoverConnection,
   FailoverOptions,
   SpanMqFailoverConnection,
+  WorkerFailoverConnection,
 } from "./failover/api.ts";
 export { FailoverError } from "./failover/errors.ts";
 export type { SpanMqEvent, WorkerEvent } from "./lambda/event.ts";
@@ -34,6 +35,7 @@ export type {
   BrowseOptions,
   ConnectOptions,
   ConsumeOptions,
+  RateLimit,
   ReadyOptions,
   SubscribeOptions,
 } from "./shared/options.ts";

@@ -8,7 +8,7 @@ import { compileFilter, isPattern } from "../../core/destination/filter.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import { decodeConsumed } from "../../core/message/decode/decode.ts";
 import type { Message, TransportRecord } from "../../core/message/message.ts";
-import { readPointer } from "../../core/message/pointer.ts";
+import { maxLargeBodyBytes, readPointer } from "../../core/message/pointer.ts";
 import { buildClientPresence } from "../../core/presence/consumers.ts";
 import { getSubscriptionQueue, isDurable } from "../../core/presence/durable.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
@@ -22,10 +22,13 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions } from "../shared/options.ts";
 import { TaskSet } from "../shared/tasks.ts";
-import { createSharedController, sleep } from "../shared/waiting.ts";
+import { createSharedController, sleep, withDeadline } from "../shared/waiting.ts";
+import { type Controlled, controlOption } from "../worker/control.ts";
+import { PollMonitor } from "../worker/poll-monitor.ts";
 import { reportExpired, returnToDemoted } from "./expired.ts";
 import { type FlowControlled, flowControlOption } from "./flow-control.ts";
 import type { MessageHandler } from "./handler.ts";
+import type { InFlightMessage } from "./in-flight.ts";
 import { type SpanMqMessage, toReceivedMessage } from "./message.ts";
 import { toOutcome } from "./outcome.ts";
 import { type Outcome, pollQueue } from "./poll.ts";
@@ -66,11 +69,15 @@ export function startConsumer(
   context: ConnectionContext,
   spec: ConsumerSpec,
   handler: MessageHandler,
-  options: ConsumeOptions & FlowControlled & Relayed,
+  options: ConsumeOptions & Controlled & FlowControlled & Relayed,
 ): RunningConsumer {
   const { sqs, receiveSqs, standby, onProblem } = context;
   const { prefetchSize, waitTimeSeconds, maxExtensionMs, [flowControlOption]: flow } = options;
   const relay = options[relayOption];
+  const control = options[controlOption];
+  const batches = control?.batches;
+  // The owner of a group handles its messages one at a time, or one batch at a time.
+  const ordersGroups = (spec.ownsGroups || spec.exclusive) && batches?.limits.concurrency !== 1;
   const concurrency = options.concurrency ?? (spec.exclusive ? 1 : undefined);
   const groups = new TaskSet();
   const stopping = createSharedController();
@@ -85,7 +92,8 @@ export function startConsumer(
   const checkBypass = createBypassChecker(onProblem);
   let filteredCount = 0;
 
-  async function handleRecord(source: Source, record: TransportRecord): Promise<Outcome> {
+  async function handleRecord(source: Source, inFlight: InFlightMessage): Promise<Outcome> {
+    const { record } = inFlight;
     const message = decodeRecord(context, source, record);
     if (!message) return "retry";
     checkBypass(message);
@@ -94,20 +102,22 @@ export function startConsumer(
       noteFinished(record, message);
       return "acknowledge";
     }
-    if (!message.groupId || !(spec.ownsGroups || spec.exclusive))
-      return deliver(source, record, message);
-    // The owner of a group handles its messages one at a time.
-    return groups.run(
-      async () => (stopping.signal.aborted ? { later: 0 } : deliver(source, record, message)),
-      JSON.stringify([message.destination.name, message.groupId]),
-    );
+    const isOrdered = ordersGroups && message.groupId;
+    if (!isOrdered && !batches) return deliver(source, inFlight, message);
+    const start = async (): Promise<Outcome> =>
+      stopping.signal.aborted ? { later: 0 } : deliver(source, inFlight, message);
+    const run = isOrdered
+      ? () => groups.run(start, JSON.stringify([message.destination.name, message.groupId]))
+      : start;
+    return batches ? batches.reserve(getBodyBytes(message), run) : run();
   }
 
   async function deliver(
     source: Source,
-    record: TransportRecord,
+    inFlight: InFlightMessage,
     message: Message,
   ): Promise<Outcome> {
+    const { record } = inFlight;
     const promotion = standby && (await standby.fence.check(message.destination));
     if (promotion) {
       if (await returnToDemoted(context, record, message, promotion)) return "acknowledge";
@@ -127,6 +137,8 @@ export function startConsumer(
       const whole = readPointer(message) ? await download(message) : message;
       if (!whole) return { later: 0 };
       const received = Object.assign(toReceivedMessage(whole, deliveryCount), { redelivered });
+      inFlight.onExpired = () => control?.runner.expire(received);
+      if (inFlight.hasExpired) inFlight.onExpired();
       const outcome = toOutcome(
         await runHandler(() => handler(received), stopping.signal, context.awsOptions),
       );
@@ -173,11 +185,13 @@ export function startConsumer(
     if (delivery) await refundUndeleted(delivery);
   }
 
+  const backgroundPolls: Promise<void>[] = [];
   const sources = listSources(context, spec);
   // An explicit concurrency bounds the whole consumer. The default applies to each queue.
   const sharedLimit = concurrency && sources.length > 1 ? pLimit(concurrency) : undefined;
-  const polls = sources.map((source) =>
-    pollQueue({
+  const polls = sources.map((source) => {
+    const monitor = control && new PollMonitor(source.url, control.history);
+    return pollQueue({
       sqs,
       receiveSqs,
       url: source.url,
@@ -189,25 +203,36 @@ export function startConsumer(
       sharedLimit,
       prefetchSize,
       flow: flow ?? relay,
+      control,
+      monitor,
       waitTimeSeconds,
       maxExtensionMs,
       // The home can be in another region, where each delete would cost a long round trip.
       overlapsDeletes: source.parts.some((part) => findHomedQueue(context.config, part)),
       signal: stopping.signal,
-      handle: (record) => handleRecord(source, record),
+      disconnected: context.disconnected,
+      onBackgroundPoll: (finished) => backgroundPolls.push(finished),
+      handle: (_, inFlight) => handleRecord(source, inFlight),
       beforeReceive: standby && (() => waitWhileFenced(source)),
       onUnhandled: (record) => onUnhandled(source, record),
       onDeleted,
       onDeleteFailed,
       onProblem,
       isUnneeded: () => isUnmatchedWildcard(context, source),
-      onMissing: () => onProblem(missingQueueError(context, source)),
-    }),
-  );
+      onMissing() {
+        const problem = missingQueueError(context, source);
+        monitor?.noteFailure(problem, true);
+        onProblem(problem);
+      },
+    });
+  });
 
   async function stop(): Promise<void> {
     stopping.abort();
     await Promise.all(polls);
+    // Such a poll may receive the messages of aborted handlers, and must return them again.
+    if (control?.runner.wasAborted)
+      await withDeadline(Promise.all(backgroundPolls), runningPollMs, undefined);
     await standby?.receipts.flush();
   }
 
@@ -291,7 +316,14 @@ export async function deadLetterExpired(
   }
 }
 
-export { toOutcome };
+/** A large message counts with the size that its producer states. */
+function getBodyBytes(message: Message): number {
+  const pointer = readPointer(message);
+  if (pointer)
+    return pointer.bytes > 0 ? Math.min(pointer.bytes, maxLargeBodyBytes) : maxLargeBodyBytes;
+  const { body } = message;
+  return body.type === "text" ? Buffer.byteLength(body.text) : body.bytes.length;
+}
 
 /** The broker creates a wildcard consumer's queue only when a destination matches. */
 async function isUnmatchedWildcard(

@@ -1,6 +1,6 @@
 import type { HandlerFailure } from "../../core/presence/presence.ts";
 import type { MessageHandler } from "./handler.ts";
-import { describeHandlerError } from "./outcome.ts";
+import { describeHandlerError, toOutcome } from "./outcome.ts";
 
 /** Another consumer may have handled the message since, so a failure is reported only this long. */
 const reportForMs = 300_000;
@@ -15,6 +15,8 @@ export class FailureTracker {
     return async (message) => {
       try {
         const result = await handler(message);
+        // This throws for an unusable result, which is a failure too.
+        toOutcome(result);
         // Reading the id verifies the signature, so a healthy consumer does not read it.
         const latest = this.#latest.get(consumer);
         if (latest && latest.failure.messageId === message.id) this.#latest.delete(consumer);

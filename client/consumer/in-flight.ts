@@ -13,6 +13,8 @@ import {
 const maxHiddenMs = (12 * 60 - 1) * 60_000;
 /** A message that is handled faster than this causes no extra SQS call. */
 const heartbeatDelayMs = 200;
+/** Leaves time to count the failure and set its delay, while the receipt handle is still valid. */
+const maxExpiryMarginMs = 1_000;
 
 export interface InFlightOptions {
   /** Set if the receive overrode the queue's visibility timeout. */
@@ -29,6 +31,9 @@ export interface InFlightOptions {
  */
 export class InFlightMessage {
   readonly record: TransportRecord;
+  /** Called just before the last extension that `maxExtensionMs` permits runs out. */
+  onExpired: (() => void) | undefined;
+  hasExpired = false;
   readonly #receipt: string;
   readonly #queue: SourceQueue;
   readonly #options: InFlightOptions;
@@ -49,7 +54,7 @@ export class InFlightMessage {
 
   /** False once the visibility timeout has run out: another consumer may have the message. */
   get isHidden(): boolean {
-    return Date.now() < this.#extendedAt + this.#visibilityMs;
+    return !this.hasExpired && Date.now() < this.#extendedAt + this.#visibilityMs;
   }
 
   /** Deletes the message, and returns whether that succeeded. */
@@ -100,10 +105,23 @@ export class InFlightMessage {
       if (waitMs > 0) await sleep(waitMs, signal);
       if (!signal.aborted) await this.#queue.gatherExtensions();
       attemptedAt = Date.now();
-      if (signal.aborted || attemptedAt >= deadline) return;
+      if (signal.aborted) return;
+      if (attemptedAt >= deadline) return this.#expire(signal);
       this.#lastExtension = this.#extend();
       await this.#lastExtension;
     }
+  }
+
+  async #expire(finished: AbortSignal): Promise<void> {
+    const visibleAt = Math.min(
+      this.#extendedAt + this.#visibilityMs,
+      this.#receivedAt + maxHiddenMs,
+    );
+    const marginMs = Math.min(maxExpiryMarginMs, this.#visibilityMs / 10);
+    await sleep(Math.max(0, visibleAt - marginMs - Date.now()), finished);
+    if (finished.aborted) return;
+    this.hasExpired = true;
+    this.onExpired?.();
   }
 
   async #extend(): Promise<void> {

@@ -4,7 +4,7 @@ import type { Outcome } from "./poll.ts";
 import { isInvalidMessage } from "./unrecoverable.ts";
 
 /** What a batch handler decided for one message. `error` counts as if its own handler threw it. */
-export type Verdict = Outcome | { readonly error: unknown };
+export type Verdict = Exclude<Outcome, "retry"> | { readonly error: unknown };
 
 /** Holds the verdicts of a `failed` list. `once` may come from a second copy of this package. */
 const verdictsKey = Symbol.for("spanmq.verdicts");

@@ -5,6 +5,7 @@ import { groupBy } from "../../core/group-by.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { onAbort } from "../shared/waiting.ts";
+import type { WorkerControl } from "../worker/control.ts";
 import type { Capacity } from "./flow-control.ts";
 import { InFlightMessage, type InFlightOptions } from "./in-flight.ts";
 import { chooseReceiveSize, type QueueLoad } from "./receive-size.ts";
@@ -29,10 +30,12 @@ export interface PollOptions extends ReceiverOptions, InFlightOptions {
   readonly prefetchSize?: number | undefined;
   /** Takes the place of `prefetchSize`. */
   readonly flow?: Capacity | undefined;
+  /** Applies pauses, the rate limit and the memory bound of batches. */
+  readonly control?: WorkerControl | undefined;
   /** Starts a group's next handler without waiting for SQS to delete the previous message. */
   readonly overlapsDeletes?: boolean;
   /** Never rejects. */
-  readonly handle: (record: TransportRecord) => Promise<Outcome>;
+  readonly handle: (record: TransportRecord, inFlight: InFlightMessage) => Promise<Outcome>;
   /** Awaited before each receive, so it can suspend polling. Never rejects. */
   readonly beforeReceive?: (() => Promise<void>) | undefined;
   /** Runs before a message returns to its queue without having been handled. */
@@ -53,10 +56,11 @@ export interface PollOptions extends ReceiverOptions, InFlightOptions {
  * `overlapsDeletes`, it can repeat all the messages of a slot.
  */
 export async function pollQueue(options: PollOptions): Promise<void> {
-  const { concurrency, signal, flow } = options;
+  const { concurrency, signal, flow, control, monitor } = options;
   const queue = createSourceQueue(options.sqs, options.url, options.onProblem);
   const receive = createReceiver(options, () => flow !== undefined && load.messages > 0);
   const tasks = new TaskSet();
+  const polls = control?.polls ?? tasks;
   const takeSlot = pLimit(concurrency);
   const load: QueueLoad = {
     slots: 0,
@@ -74,7 +78,9 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     load.requestedMessages += size;
     if (options.beforeReceive) await options.beforeReceive();
     maxSize = await queue.getMaxReceiveSize();
-    const received = signal.aborted ? [] : await receive(Math.min(size, maxSize));
+    const isStopped = signal.aborted || control?.isPaused;
+    const received = isStopped ? [] : await polls.run(() => receive(Math.min(size, maxSize)));
+    control?.noteReceived(received.length);
     load.receives -= 1;
     load.requestedMessages -= size;
     const messages = received.map((message) => new InFlightMessage(message, queue, options));
@@ -110,14 +116,20 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     onLoadChanged?.();
   }
 
-  if (flow) {
-    flow.onCapacityChanged(() => onLoadChanged?.());
-    // Without capacity, there may be no receive or handler whose end would wake the loop.
-    onAbort(signal, () => onLoadChanged?.());
-  }
+  const wake = (): void => onLoadChanged?.();
+  flow?.onCapacityChanged(wake);
+  const detach = control?.attach({ onRoom: wake, getFault: () => monitor?.fault });
+  // Without capacity, there may be no receive or handler whose end would wake the loop.
+  onAbort(signal, wake);
   while (!signal.aborted) {
     const prefetchSize = flow ? getFlowPrefetchSize(flow, load) : options.prefetchSize;
-    const size = chooseReceiveSize(load, concurrency, prefetchSize, maxSize);
+    const room = (control?.getRoom() ?? Infinity) + load.messages;
+    const size = chooseReceiveSize(
+      load,
+      concurrency,
+      Math.min(prefetchSize ?? room, room),
+      maxSize,
+    );
     if (size > 0) {
       void tasks.run(() => receiveBatch(size));
       continue;
@@ -126,6 +138,7 @@ export async function pollQueue(options: PollOptions): Promise<void> {
       onLoadChanged = resolve;
     });
   }
+  detach?.();
   await tasks.drain();
 }
 
@@ -162,14 +175,20 @@ async function processGroup(
   let hasFailedDelete = false;
   while (!hasFailedDelete) {
     const message = waiting.shift();
-    if (!message || !(await handleMessage(message, options))) break;
+    if (!message) break;
+    const isAcknowledged = await handleMessage(message, options);
+    options.control?.noteFinished(1);
+    if (!isAcknowledged) break;
     const deleted = deleteMessage(message, options).then((isDeleted) => {
       hasFailedDelete ||= !isDeleted;
     });
     onDeleting();
     deletes.push(deleted);
     if (!options.overlapsDeletes) await deleted;
+    // This costs no redelivery: a FIFO queue that limits receives is read one message at a time.
+    if (options.control?.isPaused) break;
   }
+  options.control?.noteFinished(waiting.length);
   await Promise.all([...deletes, ...waiting.map((next) => returnUnhandled(next, options))]);
 }
 
@@ -179,7 +198,9 @@ async function handleMessage(message: InFlightMessage, options: PollOptions): Pr
   // While the message waited for a slot, the consumer may have closed, or the visibility timeout
   // may have ended and let another consumer receive it.
   const run = (): Promise<Outcome | "unhandled"> =>
-    signal.aborted || !message.isHidden ? Promise.resolve("unhandled") : handle(message.record);
+    signal.aborted || !message.isHidden
+      ? Promise.resolve("unhandled")
+      : handle(message.record, message);
   const outcome = await (sharedLimit ? sharedLimit(run) : run());
   if (outcome === "acknowledge") return true;
   if (outcome === "unhandled") await returnUnhandled(message, options);

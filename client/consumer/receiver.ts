@@ -5,6 +5,7 @@ import { changeVisibility } from "../../aws/sqs/visibility.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { createSharedController, onAbort, sleep } from "../shared/waiting.ts";
+import type { PollMonitor } from "../worker/poll-monitor.ts";
 
 const activeWaitSeconds = 1;
 const idleWaitSeconds = 20;
@@ -30,6 +31,9 @@ export interface ReceiverOptions {
   /** Aborts when no poll may keep the process alive any longer. @default signal */
   readonly disconnected?: AbortSignal | undefined;
   readonly onProblem: (problem: Error) => void;
+  readonly monitor?: PollMonitor | undefined;
+  /** Receives the end of a long poll that finishes in the background. It never rejects. */
+  readonly onBackgroundPoll?: (finished: Promise<void>) => void;
   /** Awaited after each poll that finds no queue. Never rejects. */
   readonly onNotFound?: () => Promise<void>;
   /** Whether the broker has no reason to create the queue yet. Never rejects. */
@@ -61,12 +65,14 @@ export function createReceiver(
   let missing: { readonly since: number; isReported: boolean } | undefined;
 
   async function receive(maxMessages: number): Promise<Message[]> {
+    options.monitor?.noteStart();
     try {
       const startedAt = Date.now();
       const isIdle = waitTimeSeconds === undefined && idleMs >= idleAfterMs;
       const messages = await (isIdle
         ? pollIdleQueue(maxMessages)
         : requestMessages(maxMessages, waitTimeSeconds ?? activeWaitSeconds, activePolls));
+      options.monitor?.noteSuccess();
       missing = undefined;
       deniedSince = undefined;
       // The time that the process spent paused does not make a queue idle.
@@ -74,8 +80,12 @@ export function createReceiver(
       if (messages.length > 0 || hasPrefetched()) idleMs = 0;
       return messages;
     } catch (error) {
+      // A brief poll shows the recovery sooner.
+      idleMs = 0;
       if (!signal.aborted) await backOff(error);
       return [];
+    } finally {
+      options.monitor?.noteEnd();
     }
   }
 
@@ -87,9 +97,11 @@ export function createReceiver(
     );
     const removeListener = onAbort(signal, () => stopped.resolve(undefined));
     const messages = await Promise.race([poll, stopped.promise]).finally(removeListener);
+    if (messages) return messages;
     // After a failure, the messages reappear when their visibility timeout ends.
-    if (!messages) poll.then(returnMessages).catch(() => {});
-    return messages ?? [];
+    const finished = poll.then(returnMessages).catch(() => {});
+    options.onBackgroundPoll?.(finished);
+    return [];
   }
 
   function returnMessages(messages: readonly Message[]): Promise<void> {
@@ -127,12 +139,10 @@ export function createReceiver(
         return sleep(missingQueueRetryMs, signal);
     }
     if (!isNotFoundError(cause)) {
-      onProblem(
-        new SpanMqError(`polling ${url} failed and will be retried`, {
-          code: "RECEIVE_FAILED",
-          cause,
-        }),
-      );
+      const text = `polling ${url} failed and will be retried`;
+      const problem = new SpanMqError(text, { code: "RECEIVE_FAILED", cause });
+      options.monitor?.noteFailure(problem);
+      onProblem(problem);
       return sleep(failureRetryMs, signal);
     }
     await options.onNotFound?.();
@@ -150,6 +160,7 @@ export function createReceiver(
     if (since === undefined || Date.now() - Math.max(since, needCheckedAt) < needCheckMs) return;
     needCheckedAt = Date.now();
     if (!(await options.isUnneeded?.())) return;
+    options.monitor?.noteSuccess();
     deniedSince = undefined;
     missing = undefined;
   }

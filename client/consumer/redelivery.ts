@@ -16,7 +16,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { isStoreFailure, SpanMqError } from "../shared/errors.ts";
 import { getDeliveryCounter } from "./delivery-counter.ts";
 import { reportExhausted } from "./expired.ts";
-import { describeHandlerError } from "./outcome.ts";
+import { BatchFailure, describeHandlerError } from "./outcome.ts";
 import type { Outcome } from "./poll.ts";
 import { isUnrecoverable } from "./unrecoverable.ts";
 
@@ -51,7 +51,7 @@ export async function deliverWithPolicy(
     return handle(record.receiveCount).catch((cause: unknown) => {
       if (isUnrecoverable(cause, message.id)) return deadLetterUnrecoverable(delivery, cause);
       if (isStoreFailure(cause)) context.onProblem(cause);
-      else reportHandlerFailure(delivery, cause, "will be redelivered");
+      else reportRedelivery(delivery, cause);
       return "retry";
     });
   }
@@ -76,7 +76,7 @@ export async function deliverWithPolicy(
     const counts = isFirst ? await countDelivery(delivery) : countsBefore;
     const failures = counts ? getAttempts(counts) : record.receiveCount;
     if (counts && failures >= limit) return deadLetterFailed(delivery, failures, cause);
-    reportHandlerFailure(delivery, cause, "will be redelivered");
+    reportRedelivery(delivery, cause);
     return { later: getRedeliveryDelayMs(redeliveryPolicy, failures, Math.random()) };
   }
 }
@@ -195,6 +195,11 @@ function describeDisposal({ context, message }: Delivery): string {
   return keepsDeadLetter(resolvePolicy(policies, destination).deadLetterStrategy, message)
     ? "will be dead-lettered"
     : "will be dropped by its dead-letter strategy";
+}
+
+function reportRedelivery(delivery: Delivery, cause: unknown): void {
+  if (cause instanceof BatchFailure) cause.reportOnce(delivery.context.onProblem);
+  else reportHandlerFailure(delivery, cause, "will be redelivered");
 }
 
 function reportHandlerFailure(

@@ -1,5 +1,3 @@
-import { randomUUID } from "node:crypto";
-import { hostname } from "node:os";
 import { connectionRows } from "../../core/broker/state/rows.ts";
 import { getConnectionSubject } from "../../core/broker/trust/consumer-approvals.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
@@ -17,10 +15,12 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { checkConsumerArguments, checkSelector } from "../shared/validation.ts";
+import { onAbort } from "../shared/waiting.ts";
+import { controlOption } from "../worker/control.ts";
+import { type AnnouncedConsumer, Announcer } from "./announcer.ts";
 import { type RunningConsumer, startConsumer } from "./consumer.ts";
 import { acquireDurable } from "./durable.ts";
 import { reportDurableElsewhere } from "./durable-elsewhere.ts";
-import { FailureTracker } from "./failures.ts";
 import { protectFifoOrder } from "./fifo-order.ts";
 import { proveGrants } from "./grants.ts";
 import type { MessageHandler } from "./handler.ts";
@@ -33,10 +33,9 @@ import { buildSpec, type ConsumerOptions } from "./spec.ts";
  */
 const leaseRenewalMs = 60_000;
 
-interface Registration {
-  spec: ConsumerSpec;
-  /** Until its approvals are written, announcements leave it out. */
-  isPending?: boolean;
+interface Registration extends AnnouncedConsumer {
+  /** Set once another connection has taken its subscription. */
+  loss?: SpanMqError;
   /** Set while its role lacks a grant. It is still announced, so that `status` shows it. */
   denial?: SpanMqError | undefined;
   running?: RunningConsumer;
@@ -51,24 +50,16 @@ export class ConsumerRegistry {
   readonly #registrations = new Map<string, Registration>();
   /** They announce themselves at their queues' homes, and not here. */
   readonly #homeConsumers = new Set<HomeConsumer>();
-  readonly #announcements = new TaskSet();
+  readonly #announcer: Announcer;
   readonly #withdrawals = new TaskSet();
-  readonly #failures = new FailureTracker();
   readonly #renewalTimer = setInterval(() => void this.#renewLease(), leaseRenewalMs).unref();
-  readonly #approvalToken = randomUUID();
-  #announcementCount = 0;
-  /** The sequence number of the last announcement that SQS accepted. */
-  #lastSent = 0;
   #createdCount = 0;
-  #hasInbox = false;
-  /** A caller that polls by itself sends no receipts. */
-  #hasExternal = false;
-  #isClosed = false;
 
   /** @param closing Aborts when the connection starts to close. */
   constructor(context: ConnectionContext, closing: AbortSignal) {
     this.#context = context;
     this.#closing = closing;
+    this.#announcer = new Announcer(context, this.#registrations);
   }
 
   get isEmpty(): boolean {
@@ -81,9 +72,7 @@ export class ConsumerRegistry {
     if ([...this.#registrations.values()].some(({ isPending }) => isPending))
       return ["its consumers to be announced"];
     const announced =
-      this.#registrations.size > 0
-        ? await readBlockers(this.#context, this.#announcementCount)
-        : [];
+      this.#registrations.size > 0 ? await readBlockers(this.#context, this.#announcer.count) : [];
     return [...announced, ...this.listHomeBlockers()];
   }
 
@@ -119,7 +108,7 @@ export class ConsumerRegistry {
     handler: MessageHandler,
     options: ConsumerOptions,
   ): Promise<Consumer> {
-    const registration: Registration = { spec };
+    const registration: Registration = { spec, control: options[controlOption] };
     this.#registrations.set(spec.id, registration);
     let polled: ConsumerSpec;
     try {
@@ -139,11 +128,19 @@ export class ConsumerRegistry {
       if (registration.follow && !this.#closing.aborted)
         registration.running = startConsumer(this.#context, polled, watched, options);
     };
-    const close = createClose(
-      () => this.#remove(registration),
-      options.signal,
-      this.#context.onProblem,
-    );
+    const { onProblem } = this.#context;
+    const onPauseChanged = (): Promise<void> => this.#announcer.announceStopped().catch(onProblem);
+    const getFault = (): Error | undefined => registration.denial ?? registration.loss;
+    const detach = registration.control?.attach({ onPauseChanged, getFault }) ?? (() => {});
+    const removeListener = onAbort(this.#closing, detach);
+    // A consumer that moves to this broker can be paused or resumed while it registers.
+    void onPauseChanged();
+    const shutDown = (): Promise<void> => {
+      detach();
+      removeListener();
+      return this.#remove(registration).catch(onProblem);
+    };
+    const close = createClose(shutDown, options.signal, onProblem);
     const filteredCount = (): number => registration.running?.filteredCount() ?? 0;
     return { close, [Symbol.asyncDispose]: close, filteredCount, passedOver: filteredCount };
   }
@@ -154,7 +151,7 @@ export class ConsumerRegistry {
     options: ConsumerOptions,
     durable?: DurableKey,
   ): Promise<ConsumerSpec> {
-    this.#hasExternal = true;
+    this.#announcer.hasExternal = true;
     let spec = this.#createSpec(destination, options, durable);
     if (findHomedQueue(this.#context.config, destination))
       spec = { id: spec.id, destination: spec.destination, priority: 0 };
@@ -170,7 +167,7 @@ export class ConsumerRegistry {
 
   /** Returns a handler whose failures `spanmq status` shows for the consumer. */
   watchFailures({ id }: ConsumerSpec, handler: MessageHandler): MessageHandler {
-    return this.#failures.watch(id, handler);
+    return this.#announcer.failures.watch(id, handler);
   }
 
   /** Waits until control has applied the announcements. Routing may not be in effect yet. */
@@ -179,7 +176,7 @@ export class ConsumerRegistry {
     const listBlockers = async (): Promise<string[]> => {
       const stored = await connectionRows(stateStore).read(id);
       const { counter = 0, unjudged = [] } = stored?.value ?? {};
-      if (counter >= this.#lastSent && unjudged.length === 0) return [];
+      if (counter >= this.#announcer.lastSent && unjudged.length === 0) return [];
       return [`broker ${config.broker} to process the consumers of connection ${id}`];
     };
     return waitUntilReady(listBlockers, { signal });
@@ -195,7 +192,7 @@ export class ConsumerRegistry {
       const selector = checkSelector(selectors[index]);
       registration.spec = { ...spec, priority, ...(selector !== undefined && { selector }) };
     }
-    await this.#announce();
+    await this.#announcer.announce();
   }
 
   /** Stops polling, and leaves the consumers out of the next announcement. Their handlers go on. */
@@ -207,14 +204,14 @@ export class ConsumerRegistry {
 
   /** Asks for an inbox, in this and every later announcement. Returns the sequence number. */
   announceInbox(): Promise<number> {
-    this.#hasInbox = true;
-    return this.#announce();
+    this.#announcer.hasInbox = true;
+    return this.#announcer.announce();
   }
 
   /** Stops polling and waits for the running handlers. Lease renewal continues meanwhile. */
   async stopAll(): Promise<void> {
     await Promise.all([
-      ...[...this.#registrations.values()].map(({ running }) => running?.stop()),
+      ...[...this.#registrations.values()].map((registration) => this.#stop(registration)),
       ...[...this.#homeConsumers].map((consumer) => consumer.stop()),
       this.#withdrawals.drain(),
     ]);
@@ -223,12 +220,13 @@ export class ConsumerRegistry {
   /** Tells the broker that the connection has closed. */
   async unregisterAll(): Promise<void> {
     clearInterval(this.#renewalTimer);
-    this.#isClosed = true;
+    this.#announcer.isClosed = true;
     try {
-      if (this.#registrations.size > 0 || this.#hasInbox) await this.#announce();
+      if (this.#registrations.size > 0 || this.#announcer.hasInbox)
+        await this.#announcer.announce();
     } finally {
       this.#registrations.clear();
-      await this.#announcements.drain();
+      await this.#announcer.drain();
     }
   }
 
@@ -288,70 +286,45 @@ export class ConsumerRegistry {
       registration.isPending = false;
     }
     if (!isDurable(spec)) {
-      await this.#announce();
+      await this.#announcer.announce();
       if (registration.denial) onProblem(registration.denial);
       return spec;
     }
     if (registration.denial) throw registration.denial;
     const [admitted] = await Promise.all([
-      acquireDurable(this.#context, spec, () => this.#announce(), [this.#closing, signal]),
+      acquireDurable(this.#context, spec, () => this.#announcer.announce(), [
+        this.#closing,
+        signal,
+      ]),
       spec.durable.transient ? undefined : reportDurableElsewhere(this.#context, spec),
     ]);
     return admitted;
   }
 
   async #proveGrants(registration: Registration): Promise<void> {
-    const subject = getConnectionSubject(this.#approvalToken);
+    const subject = getConnectionSubject(this.#announcer.approvalToken);
     registration.denial = await proveGrants(this.#context, registration.spec, subject);
   }
 
   async #remove(registration: Registration): Promise<void> {
-    const { spec, running } = registration;
     registration.follow = undefined;
-    await running?.stop();
-    if (this.#registrations.delete(spec.id)) await this.#announce();
+    await this.#stop(registration);
+    if (this.#registrations.delete(registration.spec.id)) await this.#announcer.announce();
   }
 
-  /** Sends the full list of consumers and returns the announcement's sequence number. */
-  async #announce(): Promise<number> {
-    const { id, clientID, clientName: name, config, events } = this.#context;
-    this.#announcementCount += 1;
-    const consumers = [...this.#registrations.values()]
-      .filter(({ isPending }) => !isPending)
-      .map(({ spec }) => spec);
-    const failures = this.#failures.listRecent();
-    const state = {
-      connection: id,
-      counter: this.#announcementCount,
-      consumers,
-      closed: this.#isClosed,
-      // Tells the broker that this client can read a base64 `SpanMQ` attribute, not only JSON.
-      readsBase64: true,
-      ...(this.#context.user !== undefined && { user: this.#context.user }),
-      ...(this.#hasInbox && { inbox: true, followsInbox: true }),
-      ...(this.#context.standby && !this.#hasExternal && { sendsReceipts: true }),
-      ...(this.#context.restriction?.isOn && { approvalToken: this.#approvalToken }),
-      ...(failures.length > 0 && { failures }),
-      client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },
-    } as const;
-    try {
-      await this.#announcements.run(() =>
-        events.send([{ to: config.broker, event: { event: "connection", state } }]),
-      );
-      this.#lastSent = Math.max(this.#lastSent, state.counter);
-      return state.counter;
-    } catch (cause) {
-      throw new SpanMqError(`could not announce consumers to broker ${config.broker}: ${cause}`, {
-        code: "ANNOUNCE_FAILED",
-        cause,
-      });
-    }
+  async #stop(registration: Registration): Promise<void> {
+    this.#announcer.announceClosing(registration);
+    await registration.running?.stop();
   }
 
   async #renewLease(): Promise<void> {
-    if (this.#registrations.size === 0 && !this.#hasInbox) return;
+    if (this.#registrations.size === 0 && !this.#announcer.hasInbox) return;
     try {
-      await Promise.all([this.#announce(), this.#followSubscriptions(), this.#retryRefused()]);
+      await Promise.all([
+        this.#announcer.announce(),
+        this.#followSubscriptions(),
+        this.#retryRefused(),
+      ]);
     } catch (cause) {
       const text = "could not renew the connection's lease; the next attempt is in a minute";
       this.#context.onProblem(new SpanMqError(text, { code: "ANNOUNCE_FAILED", cause }));
@@ -368,7 +341,7 @@ export class ConsumerRegistry {
       ({ spec, denial }) => denial || ids.includes(spec.id),
     );
     for (const registration of retried) await this.#proveGrants(registration);
-    if (retried.some(({ denial }) => !denial)) await this.#announce();
+    if (retried.some(({ denial }) => !denial)) await this.#announcer.announce();
   }
 
   /**
@@ -378,7 +351,7 @@ export class ConsumerRegistry {
   async #followSubscriptions(): Promise<void> {
     if (![...this.#registrations.values()].some(({ spec }) => spec.durable)) return;
     const stored = await connectionRows(this.#context.stateStore).read(this.#context.id);
-    if (stored?.value.closed && !this.#isClosed) {
+    if (stored?.value.closed && !this.#announcer.isClosed) {
       const text =
         `another process has closed connection ${this.#context.id} and taken its subscription: ` +
         "give each running gateway its own id";
@@ -390,7 +363,8 @@ export class ConsumerRegistry {
     for (const { consumer, why, missingGrant } of stored?.value.refused ?? []) {
       const registration = this.#registrations.get(consumer);
       if (!registration?.running || missingGrant) continue;
-      this.#context.onProblem(new SpanMqError(why, { code: "SUBSCRIPTION_IN_USE" }));
+      registration.loss = new SpanMqError(why, { code: "SUBSCRIPTION_IN_USE" });
+      this.#context.onProblem(registration.loss);
       await this.#remove(registration);
     }
   }

@@ -12,9 +12,12 @@ export interface WorkerMessage extends SpanMqMessage {
 type SignalSource = Pick<WorkerMessage, "signal">;
 
 const sourceKey = Symbol("signalSource");
+/** The messages whose `signal` has been read. */
+const observed = new WeakSet<object>();
 /** V8 keeps an object fast only if its accessors are shared. */
 const accessor: PropertyDescriptor = {
   get(this: { [sourceKey]: SignalSource }) {
+    observed.add(this);
     return this[sourceKey].signal;
   },
 };
@@ -29,4 +32,11 @@ export function withSignal<M extends SpanMqMessage>(
 ): M & WorkerMessage {
   Object.defineProperty(message, sourceKey, { value: source, writable: true });
   return Object.defineProperty(message, "signal", accessor) as M & WorkerMessage;
+}
+
+/** Throws the signal's reason if the handler may have stopped early, because it saw an abort. */
+export function throwIfAbortSeen(message: object): void {
+  if (sourceKey in message && !observed.has(message)) return;
+  const { signal } = message as Partial<SignalSource>;
+  if (signal instanceof AbortSignal) signal.throwIfAborted();
 }

@@ -5,8 +5,11 @@ import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions, SubscribeOptions } from "../shared/options.ts";
 import { checkSelector } from "../shared/validation.ts";
+import type { Controlled } from "../worker/control.ts";
 
-export type ConsumerOptions = ConsumeOptions & SubscribeOptions<unknown, boolean | string>;
+export type ConsumerOptions = ConsumeOptions &
+  Controlled &
+  SubscribeOptions<unknown, boolean | string>;
 
 /** Converts a consumer's options to the form in which its connection announces it. */
 export function buildSpec(

@@ -1,5 +1,6 @@
 import type { Connection, SpanMqConnection } from "../api.ts";
 import type { AwsOptions, ConnectOptions } from "../shared/options.ts";
+import type { WorkerConnection } from "../worker/api.ts";
 
 /** One broker of a failover list. Its AWS options override those of the connection. */
 export interface FailoverBroker extends AwsOptions {
@@ -47,5 +48,9 @@ export interface FailoverConnection extends Connection {
   readonly broker: string;
 }
 
-/** What `connect` returns for several brokers. */
 export interface SpanMqFailoverConnection extends FailoverConnection, SpanMqConnection {}
+
+/** What `connect` returns for several brokers. */
+export interface WorkerFailoverConnection
+  extends WorkerConnection,
+    Pick<FailoverConnection, "broker"> {}

@@ -5,7 +5,8 @@ import { guardProblemListener, printProblem, type SpanMqError } from "../shared/
 import type { ConnectOptions } from "../shared/options.ts";
 import { createOptionChecker } from "../shared/unknown-options.ts";
 import { createSharedController, onAbort } from "../shared/waiting.ts";
-import type { FailoverBroker, FailoverOptions, SpanMqFailoverConnection } from "./api.ts";
+import { withWorkers } from "../worker/connection.ts";
+import type { FailoverBroker, FailoverOptions, WorkerFailoverConnection } from "./api.ts";
 import { Candidate } from "./candidate.ts";
 import { createFailoverConnection } from "./connection.ts";
 import { isOutage } from "./errors.ts";
@@ -24,7 +25,7 @@ type OpenContext = (
 export async function connectWithFailover(
   options: FailoverOptions,
   openContext: OpenContext,
-): Promise<SpanMqFailoverConnection> {
+): Promise<WorkerFailoverConnection> {
   checkFailoverOptions(options);
   const { signal, healthCheckTimeoutMs = defaultHealthCheckTimeoutMs, ...shared } = options;
   const onProblem = guardProblemListener(options.onProblem ?? printProblem);
@@ -68,10 +69,11 @@ export async function connectWithFailover(
   try {
     selection = await selectBroker(candidates, options);
     signal?.throwIfAborted();
-    return createFailoverConnection(
+    const connection = createFailoverConnection(
       { id, onProblem, selection, disconnect, stopped: stop.signal },
       options,
     );
+    return withWorkers(connection, onProblem, signal);
   } catch (error) {
     await disconnect();
     signal?.throwIfAborted();

@@ -7,9 +7,11 @@ import type { MessageHandler } from "../consumer/handler.ts";
 import { type ConnectionContext, createConnectionId } from "../shared/context.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions } from "../shared/options.ts";
+import { withCallDeadline } from "../shared/pauses.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { sleep, withDeadline } from "../shared/waiting.ts";
 import { Fence } from "../standby/fence.ts";
+import { type Controlled, controlOption } from "../worker/control.ts";
 import { claimTurn, releaseLease } from "./ownership.ts";
 
 /** How often a consumer decides where and whether to poll. */
@@ -24,7 +26,7 @@ interface HomeConsumerRequest {
   readonly context: ConnectionContext;
   readonly spec: ConsumerSpec;
   readonly handler: MessageHandler;
-  readonly options: ConsumeOptions;
+  readonly options: ConsumeOptions & Controlled;
   locateHome(): Promise<ConnectionContext>;
   createRegistry(context: ConnectionContext, closing: AbortSignal): PollerRegistry;
 }
@@ -66,6 +68,10 @@ export class HomeConsumer {
   constructor(request: HomeConsumerRequest) {
     this.#request = request;
     this.#spec = { ...request.spec, id: createConnectionId() };
+    // Once a poller runs, its own polls show whether the consumer works.
+    request.options[controlOption]?.attach({
+      getFault: () => (this.#poller?.readyAt === undefined ? this.#failure : undefined),
+    });
   }
 
   /** Resolves after the first attempt to reach the home. Never rejects, because it keeps trying. */
@@ -120,7 +126,9 @@ export class HomeConsumer {
       this.#home = home;
       this.#spec = applyOwnershipPolicy(this.#spec, home.config.destinationPolicies);
       if (this.#isStopping && !this.#mayPoll) return;
-      this.#mayPoll = await this.#claimTurn(home);
+      // A paused consumer keeps the ownership that it has, but does not take over.
+      const isPaused = this.#request.options[controlOption]?.isPaused;
+      if (this.#mayPoll || !isPaused) this.#mayPoll = await this.#claimTurn(home);
       if (!this.#mayPoll || this.#poller?.readyAt !== undefined) this.#failure = undefined;
     } catch (error) {
       this.#reportFailure(error as Error);
@@ -133,7 +141,7 @@ export class HomeConsumer {
   async #claimTurn(home: ConnectionContext): Promise<boolean> {
     try {
       const claim = claimTurn(home, this.#spec, this.#request.context.config.broker);
-      const mayPoll = await withDeadline(claim, callTimeoutMs, undefined);
+      const mayPoll = await withCallDeadline(claim, callTimeoutMs, undefined);
       if (mayPoll === undefined) throw new Error(`no answer within ${callTimeoutMs} ms`);
       return mayPoll;
     } catch (cause) {

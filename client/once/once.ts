@@ -15,6 +15,7 @@ import {
   unwrapVerdict,
   type Verdict,
 } from "../consumer/outcome.ts";
+import { throwIfAbortSeen } from "../consumer/signal.ts";
 import { invalidArgument, requireOptions, SpanMqError } from "../shared/errors.ts";
 
 /** Records which messages were handled. Create one with `dynamoStore` or `memoryStore`. */
@@ -113,6 +114,7 @@ export function once<M extends Identified | readonly Identified[] = Identified, 
 
     async function runHandler(claimed: readonly Identified[]): Promise<T> {
       const value = await handler(isBatch ? ([...claimed] as unknown as M) : input);
+      for (const message of claimed) throwIfAbortSeen(message);
       const verdicts = isBatch ? toVerdicts(value, claimed) : [readVerdict(input, value)];
       for (const [index, verdict] of verdicts.entries())
         if (verdict !== "acknowledge") unfinished.set(claimed[index] as Identified, verdict);

@@ -16,12 +16,14 @@ import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions, SubscribeOptions } from "../shared/options.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { checkConsumerArguments, checkSelector } from "../shared/validation.ts";
+import { type Controlled, controlOption, type WorkerControl } from "../worker/control.ts";
 
 const defaultPrefetchSize = 100;
 const maxPostponeSeconds = 10;
 
 interface TemporaryConsumer {
   readonly handler: MessageHandler;
+  readonly control: WorkerControl | undefined;
   readonly priority: number;
   readonly prefetchSize: number;
   readonly limit: LimitFunction;
@@ -47,7 +49,7 @@ export class TemporaryConsumers {
 
   add(
     handler: MessageHandler,
-    options: ConsumeOptions & SubscribeOptions<unknown, string>,
+    options: ConsumeOptions & Controlled & SubscribeOptions<unknown, string>,
   ): Consumer {
     checkConsumerArguments(handler, options);
     const { priority = 0, concurrency = defaultConcurrency, noLocal, signal } = options;
@@ -62,6 +64,7 @@ export class TemporaryConsumers {
     const matchesSelector = selector === undefined ? () => true : compileSelector(selector);
     const consumer: TemporaryConsumer = {
       handler,
+      control: options[controlOption],
       priority,
       prefetchSize: options.prefetchSize ?? Math.max(defaultPrefetchSize, concurrency),
       limit: pLimit(concurrency),
@@ -144,7 +147,9 @@ export class TemporaryConsumers {
 
   async #stop(consumer: TemporaryConsumer): Promise<void> {
     consumer.stopping.abort();
+    consumer.control?.stop("closing");
     await consumer.tasks.drain();
+    consumer.control?.stop("closed");
     this.#consumers.delete(consumer);
   }
 }
@@ -153,8 +158,9 @@ function isOpen({ stopping }: TemporaryConsumer): boolean {
   return !stopping.signal.aborted;
 }
 
-function hasRoom({ heldCount, prefetchSize }: TemporaryConsumer): boolean {
-  return heldCount < prefetchSize;
+/** Replies share the inbox, so it is still polled while a consumer is paused. */
+function hasRoom({ heldCount, prefetchSize, control }: TemporaryConsumer): boolean {
+  return heldCount < prefetchSize && !control?.isPaused;
 }
 
 /** Returns a message to the inbox, for a second longer each time that no consumer can take it. */

@@ -41,6 +41,12 @@ export interface ConnectOptions extends BrokerOptions {
   readonly signal?: AbortSignal;
 }
 
+/** At most `max` messages in any period of `perMs` milliseconds. */
+export interface RateLimit {
+  readonly max: number;
+  readonly perMs: number;
+}
+
 type OptionalSchema = StandardSchema | undefined;
 
 interface ConsumerOptions<Schema> {
@@ -62,7 +68,19 @@ interface ConsumerOptions<Schema> {
   readonly selector?: string;
   /** The maximum number of handlers that run at once. @default 10 for each SQS queue polled */
   readonly concurrency?: number;
-  /** How long after a receive the visibility timeout is still extended. @default 12 hours */
+  /**
+   * The milliseconds that a handler may run. After that, the message's `signal` aborts, the delivery
+   * counts as failed, and another handler may start. A late result is ignored.
+   * @default no limit
+   */
+  readonly handlerTimeout?: number;
+  /** Limits how many messages this consumer starts to handle. The rest stay in their queue. */
+  readonly rateLimit?: RateLimit;
+  /**
+   * How long after a receive the visibility timeout is still extended. When the last extension runs
+   * out, the handler is ended as by `handlerTimeout`.
+   * @default 12 hours
+   */
   readonly maxExtensionMs?: number;
   /**
    * A fixed wait for each poll, from 1 to 20 seconds. `close()` then always lets the last poll

@@ -18,6 +18,11 @@ export class TaskSet {
     }
   }
 
+  /** Like `drain`, but ignores tasks that start later. */
+  async waitForCurrent(): Promise<void> {
+    await Promise.allSettled(this.#unfinished);
+  }
+
   /** Resolves when every task has settled. Never rejects. */
   async drain(): Promise<void> {
     while (this.#unfinished.size > 0) await Promise.allSettled(this.#unfinished);

@@ -39,6 +39,8 @@ const consumerOptions = listKeys<ConsumeOptions & SubscribeOptions>({
   concurrency: true,
   waitTimeSeconds: true,
   maxExtensionMs: true,
+  handlerTimeout: true,
+  rateLimit: true,
   signal: true,
 });
 const knownOptions = {

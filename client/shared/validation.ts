@@ -1,7 +1,10 @@
 import { inspect } from "node:util";
 import { validateSelector } from "../../core/config/schema/selector-text.ts";
-import { SpanMqError } from "./errors.ts";
-import type { ConsumeOptions } from "./options.ts";
+import { invalidArgument, SpanMqError } from "./errors.ts";
+import type { ConsumeOptions, RateLimit } from "./options.ts";
+
+/** Node.js runs a timer with a longer delay at once. */
+export const maxTimerMs = 2 ** 31 - 1;
 
 /**
  * A connection reports all its consumers in one event. The broker rejects that event if one
@@ -23,6 +26,15 @@ export function checkConsumerArguments(handler: unknown, options: ConsumeOptions
   checkInteger("concurrency", options.concurrency, 1);
   checkInteger("waitTimeSeconds", options.waitTimeSeconds, 1, 20);
   checkInteger("maxExtensionMs", options.maxExtensionMs, 0);
+  checkInteger("handlerTimeout", options.handlerTimeout, 1, maxTimerMs);
+  if (options.rateLimit !== undefined) checkRateLimit(options.rateLimit);
+}
+
+function checkRateLimit(limit: Partial<RateLimit> | null): void {
+  if (limit?.max === undefined || limit.perMs === undefined)
+    throw invalidArgument(`rateLimit ${inspect(limit)} must be like { max: 50, perMs: 1000 }`);
+  checkInteger("rateLimit.max", limit.max, 1);
+  checkInteger("rateLimit.perMs", limit.perMs, 1, maxTimerMs);
 }
 
 /** Throws unless the option is omitted or an integer within the bounds. */

@@ -3,7 +3,7 @@ import { expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import type {
   ConnectOptions,
   connect as publicConnect,
-  SpanMqConnection,
+  WorkerConnection,
 } from "../../../client/index.ts";
 import { advance, useFakeClock } from "../fake-broker.ts";
 import { createRegions, settle } from "./fake-regions.ts";
@@ -12,7 +12,7 @@ useFakeClock();
 
 test("types derived from connect describe a single-broker connection", () => {
   expectTypeOf<Parameters<typeof publicConnect>>().toEqualTypeOf<[ConnectOptions]>();
-  expectTypeOf<ReturnType<typeof publicConnect>>().toEqualTypeOf<Promise<SpanMqConnection>>();
+  expectTypeOf<ReturnType<typeof publicConnect>>().toEqualTypeOf<Promise<WorkerConnection>>();
 });
 
 test("starts on the first healthy broker and reports each unavailable one once", async () => {

@@ -17,6 +17,7 @@ describe("a consumer of a queue with a home", () => {
     const consumers = [{ id: "c1", destination: orders, priority: 0 }];
     expect(us.events).toEqual([
       { event: "connection", state: expect.objectContaining({ consumers, closed: false }) },
+      { event: "connection", state: expect.objectContaining({ stopped: [expect.anything()] }) },
       { event: "connection", state: expect.objectContaining({ closed: true }) },
     ]);
     expect([ap.events, ap.calls, problems]).toEqual([[], [], []]);

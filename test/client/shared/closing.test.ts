@@ -47,7 +47,7 @@ test.for(["connection", "consumer"])(
     });
     broker.enqueue(["a", "b"]);
     await advance(3_000);
-    expect([broker.queue.size, broker.events.length, broker.problems]).toEqual([0, 2, []]);
+    expect([broker.queue.size, broker.events.length, broker.problems]).toEqual([0, 3, []]);
   },
 );
 
@@ -85,7 +85,7 @@ test("the lease is renewed until the last handler has finished", async () => {
   await advance(0);
   await timeClose();
   expect(broker.events).toMatchObject(
-    [false, false, false, true].map((closed) => ({ state: { closed } })),
+    [false, false, false, false, true].map((closed) => ({ state: { closed } })),
   );
 });
 
@@ -116,15 +116,12 @@ test("a consumer that is still starting when the connection closes never polls",
   expect(broker.events.at(-1)).toMatchObject({ state: { closed: true } });
 });
 
-test("a failed announcement rejects only the first close()", async () => {
-  await broker.connection.consume("jobs", () => {});
+test.for(["connection", "consumer"])("a %s closes in an outage, and reports it", async (kind) => {
+  const consumer = await broker.connection.consume("jobs", () => {});
+  await advance(0);
   broker.beforeCall = () => Promise.reject(new Error("unreachable"));
-  const results = Promise.allSettled([broker.connection.close(), broker.connection.close()]);
-  await advance(2_000);
-  expect(await results).toMatchObject([
-    { reason: { code: "ANNOUNCE_FAILED" } },
-    { status: "fulfilled" },
-  ]);
+  await Promise.all([(kind === "consumer" ? consumer : broker.connection).close(), advance(2_000)]);
+  expect(broker.problemCodes).toEqual(["ANNOUNCE_FAILED"]);
 });
 
 test("signals close a consumer and a connection", async () => {

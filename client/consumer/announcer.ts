@@ -1,0 +1,113 @@
+import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
+import type { ConsumerSpec, StoppedConsumer } from "../../core/presence/presence.ts";
+import type { ConnectionContext } from "../shared/context.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import { TaskSet } from "../shared/tasks.ts";
+import type { WorkerControl } from "../worker/control.ts";
+import { FailureTracker } from "./failures.ts";
+
+/** A consumer that closes faster than this needs only its last announcement. */
+const slowCloseMs = 250;
+
+export interface AnnouncedConsumer {
+  spec: ConsumerSpec;
+  readonly control?: WorkerControl | undefined;
+  /** Until its approvals are written, announcements leave it out. */
+  isPending?: boolean;
+  isClosing?: boolean;
+}
+
+/** Reports a connection's state to its broker. */
+export class Announcer {
+  readonly failures = new FailureTracker();
+  readonly approvalToken = randomUUID();
+  /** The sequence number of the last announcement. */
+  count = 0;
+  /** The sequence number of the last announcement that SQS accepted. */
+  lastSent = 0;
+  hasInbox = false;
+  /** A caller that polls by itself sends no receipts. */
+  hasExternal = false;
+  isClosed = false;
+  readonly #context: ConnectionContext;
+  readonly #registrations: ReadonlyMap<string, AnnouncedConsumer>;
+  readonly #announcements = new TaskSet();
+  /** The stopped consumers of the last announcement, as JSON. */
+  #lastStopped = "[]";
+  #slowCloseTimer: NodeJS.Timeout | undefined;
+
+  constructor(context: ConnectionContext, registrations: ReadonlyMap<string, AnnouncedConsumer>) {
+    this.#context = context;
+    this.#registrations = registrations;
+  }
+
+  /** Sends the full list of consumers and returns the announcement's sequence number. */
+  async announce(): Promise<number> {
+    const { id, clientID, clientName: name, config, events } = this.#context;
+    this.count += 1;
+    const consumers = [...this.#registrations.values()]
+      .filter(({ isPending }) => !isPending)
+      .map(({ spec }) => spec);
+    const failures = this.failures.listRecent();
+    const stopped = this.#listStopped();
+    this.#lastStopped = JSON.stringify(stopped);
+    clearTimeout(this.#slowCloseTimer);
+    this.#slowCloseTimer = undefined;
+    const state = {
+      connection: id,
+      counter: this.count,
+      consumers,
+      closed: this.isClosed,
+      // Tells the broker that this client can read a base64 `SpanMQ` attribute, not only JSON.
+      readsBase64: true,
+      ...(this.#context.user !== undefined && { user: this.#context.user }),
+      ...(this.hasInbox && { inbox: true, followsInbox: true }),
+      ...(this.#context.standby && !this.hasExternal && { sendsReceipts: true }),
+      ...(this.#context.restriction?.isOn && { approvalToken: this.approvalToken }),
+      ...(failures.length > 0 && { failures }),
+      ...(stopped.length > 0 && !this.isClosed && { stopped }),
+      client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },
+    } as const;
+    try {
+      await this.#announcements.run(() =>
+        events.send([{ to: config.broker, event: { event: "connection", state } }]),
+      );
+      this.lastSent = Math.max(this.lastSent, state.counter);
+      return state.counter;
+    } catch (cause) {
+      throw new SpanMqError(`could not announce consumers to broker ${config.broker}: ${cause}`, {
+        code: "ANNOUNCE_FAILED",
+        cause,
+      });
+    }
+  }
+
+  /** Tells the broker if a consumer has paused or resumed. Each lease renewal repeats that. */
+  async announceStopped(): Promise<void> {
+    const hasChanged = JSON.stringify(this.#listStopped()) !== this.#lastStopped;
+    if (hasChanged && !this.isClosed) await this.announce();
+  }
+
+  /** Keeps a consumer from attracting messages while its handlers finish. */
+  announceClosing(consumer: AnnouncedConsumer): void {
+    if (!consumer.control || !this.#registrations.has(consumer.spec.id) || this.isClosed) return;
+    consumer.isClosing = true;
+    // The last announcement reports a failure that lasts.
+    this.#slowCloseTimer ??= setTimeout(() => this.announce().catch(() => {}), slowCloseMs);
+  }
+
+  /** Waits for the announcements that are under way. */
+  drain(): Promise<void> {
+    return this.#announcements.drain();
+  }
+
+  #listStopped(): StoppedConsumer[] {
+    return [...this.#registrations.values()].flatMap(({ spec, control, isClosing }) => {
+      if (!isClosing && !control?.isPaused) return [];
+      const keepsGroups = spec.ownsGroups && control?.isBusy;
+      const state = isClosing ? "closing" : "paused";
+      return [{ consumer: spec.id, state, ...(keepsGroups && { keepsGroups }) }];
+    });
+  }
+}

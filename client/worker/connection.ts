@@ -1,0 +1,122 @@
+import { withResolvers } from "../../core/with-resolvers.ts";
+import type { Consumer, SpanMqConnection } from "../api.ts";
+import type { MessageHandler } from "../consumer/handler.ts";
+import { createClose, runOutsideHandler } from "../shared/closing.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import type { ConsumeOptions } from "../shared/options.ts";
+import { checkInteger, maxTimerMs } from "../shared/validation.ts";
+import { withDeadline } from "../shared/waiting.ts";
+import type { CloseOptions, SpanMqConsumer, WorkerConnection } from "./api.ts";
+import { controlOption, type WorkerControl } from "./control.ts";
+import { type PreparedWorker, prepareBatchWorker, prepareWorker } from "./handlers.ts";
+
+/** The time that `close` has after its timeout, to return the messages and tell the broker. */
+const closeGraceMs = 5_000;
+
+type Close = (options?: CloseOptions) => Promise<void>;
+type OnProblem = (problem: Error) => void;
+
+/**
+ * Adds timeouts, pauses, rate limits and batches to a single-broker or failover connection.
+ *
+ * @param signal The signal that closes the connection.
+ */
+export function withWorkers<Base extends SpanMqConnection>(
+  base: Base,
+  onProblem: OnProblem,
+  signal: AbortSignal | undefined,
+): WorkerConnection & Base {
+  const controls = new Set<WorkerControl>();
+
+  async function start(
+    { control, handler, options }: PreparedWorker,
+    open: (handler: MessageHandler, options: ConsumeOptions<undefined>) => Promise<Consumer>,
+  ): Promise<SpanMqConsumer> {
+    const { limiter } = control;
+    const limited: MessageHandler = limiter
+      ? (message) => limiter.run(() => handler(message))
+      : handler;
+    const controlled = { ...options, [controlOption]: control };
+    controls.add(control);
+    const consumer = await open(limited, controlled).catch((error: unknown) => {
+      controls.delete(control);
+      throw error;
+    });
+    const shutDown = (): Promise<void> => consumer.close().finally(() => controls.delete(control));
+    const close = createTimedClose(shutDown, [control], onProblem, options.signal);
+    return {
+      ...consumer,
+      pause: () => control.pause(),
+      resume: () => control.resume(),
+      health: () => control.getHealth(),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+  }
+
+  const close = createTimedClose(base.close, controls, onProblem, signal);
+  const methods: Partial<WorkerConnection> = {
+    consume: async (queue, handler, options) =>
+      start(prepareWorker(handler, options ?? {}), (...rest) => base.consume(queue, ...rest)),
+    consumeBatch: async (queue, handler, options) =>
+      start(prepareBatchWorker(queue, handler, options ?? {}), (...rest) =>
+        base.consume(queue, ...rest),
+      ),
+    subscribe: async (topic, handler, options) =>
+      start(prepareWorker(handler, options ?? {}), (...rest) => base.subscribe(topic, ...rest)),
+    subscribeDurable: async (topic, name, handler, options) =>
+      start(prepareWorker(handler, options ?? {}), (...rest) =>
+        base.subscribeDurable(topic, name, ...rest),
+      ),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  // Spreading would freeze the `broker` of a failover connection, which is a getter.
+  const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(base));
+  return Object.assign(copy, methods) as WorkerConnection & Base;
+}
+
+/** Like `createClose`. Any call can set a deadline, which then ends the wait of every call. */
+function createTimedClose(
+  shutDown: () => Promise<void>,
+  controls: Iterable<WorkerControl>,
+  onProblem: OnProblem,
+  signal: AbortSignal | undefined,
+): Close {
+  const givenUp = withResolvers<void>();
+  const finished = withResolvers<true>();
+  const close = createClose(stopAll, signal, onProblem);
+
+  async function stopAll(): Promise<void> {
+    for (const control of controls) control.stop("closing");
+    try {
+      await Promise.race([runOutsideHandler(shutDown), givenUp.promise]);
+    } finally {
+      for (const control of controls) control.stop("closed");
+      finished.resolve(true);
+    }
+  }
+
+  async function enforceDeadline(timeoutMs: number): Promise<void> {
+    if (await withDeadline(finished.promise, timeoutMs, false)) return;
+    const subject = `close() reached its timeout of ${timeoutMs} ms`;
+    const busy = [...controls].filter(({ runner }) => runner.runningCount > 0);
+    const reason = new SpanMqError(
+      `${subject}, so it aborted the running handlers and returns their messages`,
+      { code: "HANDLER_TIMEOUT" },
+    );
+    for (const { runner } of busy) runner.abortAll(reason);
+    if (busy.length > 0) onProblem(reason);
+    if (await withDeadline(finished.promise, closeGraceMs, false)) return;
+    const text = `${subject} with AWS calls unfinished: pending sends may not have arrived`;
+    onProblem(new SpanMqError(text, { code: "TIMEOUT" }));
+    givenUp.resolve();
+  }
+
+  return async (options) => {
+    const timeoutMs = options?.timeout;
+    checkInteger("timeout", timeoutMs, 0, maxTimerMs);
+    if (timeoutMs !== undefined) void enforceDeadline(timeoutMs);
+    await close();
+  };
+}

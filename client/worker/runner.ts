@@ -1,0 +1,118 @@
+import { SpanMqError } from "../shared/errors.ts";
+
+/** Returns a message to its queue at once. A postponement does not count as a failed delivery. */
+export const returnToQueue = { later: 0 } as const;
+
+/** One call of a handler. */
+class Run {
+  readonly messages: readonly object[];
+  timer: NodeJS.Timeout | undefined;
+  /** Sets the result, unless the run has one. */
+  settle: ((result: unknown) => void) | undefined;
+  /** Created on first use, because most handlers never read their signal. */
+  #controller: AbortController | undefined;
+
+  constructor(messages: readonly object[]) {
+    this.messages = messages;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  abort(reason: Error): void {
+    this.#controller ??= new AbortController();
+    this.#controller.abort(reason);
+  }
+}
+
+/**
+ * Runs a consumer's handlers, and stops waiting for those that run out of time. JavaScript cannot
+ * end such a handler, so its signal aborts and its result is ignored.
+ */
+export class HandlerRunner {
+  /** Whether `abortAll` has been called. */
+  wasAborted = false;
+  readonly #runs = new Set<Run>();
+  readonly #expired = new WeakSet<object>();
+  readonly #timeoutMs: number | undefined;
+  #isStopped = false;
+
+  constructor(timeoutMs: number | undefined) {
+    this.#timeoutMs = timeoutMs;
+  }
+
+  get runningCount(): number {
+    return this.#runs.size;
+  }
+
+  /**
+   * Returns the handler's result, or `returnToQueue` if it may not start or `abortAll` ends it.
+   *
+   * @throws SpanMqError `HANDLER_TIMEOUT` if the handler runs out of time.
+   */
+  run(
+    messages: readonly object[],
+    handler: (run: { readonly signal: AbortSignal }) => unknown,
+  ): Promise<unknown> {
+    if (this.#isStopped || messages.some((message) => this.#expired.has(message)))
+      return Promise.resolve(returnToQueue);
+    const run = new Run(messages);
+    const timeoutMs = this.#timeoutMs;
+    if (timeoutMs !== undefined)
+      run.timer = setTimeout(
+        () => this.#timeOut(run, `handlerTimeout (${timeoutMs} ms)`),
+        timeoutMs,
+      );
+    this.#runs.add(run);
+    return new Promise((resolve) => {
+      run.settle = resolve;
+      try {
+        Promise.resolve(handler(run)).then(
+          (result) => this.#finish(run, result),
+          (error: unknown) => this.#fail(run, error),
+        );
+      } catch (error) {
+        this.#fail(run, error);
+      }
+    });
+  }
+
+  /** Ends the run of a message that is about to become visible, or keeps it from starting. */
+  expire(message: object): void {
+    this.#expired.add(message);
+    for (const run of this.#runs)
+      if (run.messages.includes(message)) this.#timeOut(run, "maxExtensionMs");
+  }
+
+  /** Lets no further handler start. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  abortAll(reason: Error): void {
+    this.wasAborted = true;
+    for (const run of this.#runs) {
+      this.#finish(run, returnToQueue);
+      run.abort(reason);
+    }
+  }
+
+  #timeOut(run: Run, limit: string): void {
+    const error = new SpanMqError(`the handler exceeded ${limit}`, { code: "HANDLER_TIMEOUT" });
+    this.#fail(run, error);
+    run.abort(error);
+  }
+
+  #fail(run: Run, error: unknown): void {
+    // Nothing would handle the rejection of a run that has already ended.
+    if (this.#runs.has(run)) this.#finish(run, Promise.reject(error));
+  }
+
+  #finish(run: Run, result: unknown): void {
+    this.#runs.delete(run);
+    clearTimeout(run.timer);
+    run.settle?.(result);
+  }
+}

@@ -1,0 +1,125 @@
+import { beforeEach, expect, test, vi } from "vitest";
+import * as z from "zod";
+import {
+  type BatchHandler,
+  type ConsumeBatchOptions,
+  memoryStore,
+  once,
+} from "../../../client/index.ts";
+import { sleep } from "../../../client/shared/waiting.ts";
+import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
+
+useFakeClock();
+let broker: FakeBroker;
+let sizes: number[];
+beforeEach(() => {
+  broker = new FakeBroker();
+  sizes = [];
+});
+
+async function consume(options: ConsumeBatchOptions, handle: BatchHandler = () => {}) {
+  const worker = await broker.connection.consumeBatch(
+    "jobs",
+    (messages) => {
+      sizes.push(messages.length);
+      return handle(messages);
+    },
+    options,
+  );
+  await advance(0);
+  return worker;
+}
+
+test("passes a full batch at once, and the rest after maxWaitMs", async () => {
+  broker.enqueue(numbered(1_005));
+  await consume({ maxMessages: 1_000, maxWaitMs: 60_000 });
+  await advance(59_000);
+  expect(sizes).toEqual([1_000]);
+  await advance(2_000);
+  expect([sizes, broker.queue.size, broker.problems]).toEqual([[1_000, 5], 0, []]);
+  expect(new Set(broker.receiveCounts.values())).toEqual(new Set([1]));
+});
+
+test.for([1, 3])("runs %i batches at once, and receives no more", async (concurrency) => {
+  broker.enqueue(numbered(100));
+  const worker = await consume({ maxMessages: 15, concurrency }, () => sleep(5_000));
+  await advance(4_000);
+  expect([worker.health().running, broker.receiveCounts.size]).toEqual([
+    concurrency,
+    concurrency * 15,
+  ]);
+});
+
+test.for<[string, BatchHandler, string[]]>([
+  ["throws", () => Promise.reject(new Error("rollback")), numbered(3)],
+  ["hangs", () => sleep(600_000), numbered(3)],
+  ["stops on its signal", ([{ signal }]) => sleep(600_000, signal), numbered(3)],
+  ["lists failures", (messages) => ({ failed: messages.slice(1) }), ["m1", "m2"]],
+  ["lists ids", ([{ id }]) => ({ failed: [id] }), numbered(3)],
+])("redelivers and reports once if the handler %s", async ([, handler, left]) => {
+  broker.enqueue(numbered(3));
+  await consume({ handlerTimeout: 500 }, vi.fn().mockImplementationOnce(handler));
+  await advance(2_000);
+  expect([[...broker.queue.keys()], broker.problemCodes]).toEqual([left, ["HANDLER_FAILED"]]);
+  await advance(31_000);
+  expect([sizes, broker.queue.size]).toEqual([[3, left.length], 0]);
+});
+
+test("validates each message, and skips duplicates with once", async () => {
+  const rows: number[] = [];
+  await broker.connection.consumeBatch(
+    "jobs",
+    once((messages) => rows.push(...messages.map(({ data }) => data)), {
+      store: memoryStore(),
+      handlerTimeout: 1_000,
+    }),
+    { schema: z.number() },
+  );
+  for (const bodies of [
+    ["1", "true", "2"],
+    ["2", "3"],
+  ]) {
+    broker.enqueue(bodies);
+    await advance(2_000);
+  }
+  expect([rows, broker.sentBodies, broker.queue.size]).toEqual([[1, 2, 3], ["true"], 0]);
+});
+
+test.for([
+  { maxBytes: 25_500, expected: [25, 25, 25] },
+  { maxBytes: 500, expected: [1, 1, 1] },
+])("stays within $maxBytes bytes, plus the last receives", async ({ maxBytes, expected }) => {
+  broker.enqueue(numbered(200).map((body) => body.padEnd(1_000)));
+  await consume({ maxMessages: 1_000, maxWaitMs: 60_000, maxBytes }, () => sleep(1_000));
+  expect(broker.receiveCounts.size).toBeLessThanOrEqual(maxBytes / 1_000 + 20);
+  await advance(2_500);
+  expect(sizes).toEqual(expected);
+});
+
+test("counts messages towards a rate limit", async () => {
+  broker.enqueue(numbered(100));
+  await consume({ maxWaitMs: 100, rateLimit: { max: 20, perMs: 1_000 } });
+  await advance(2_500);
+  expect(sizes).toEqual([20, 20, 20]);
+});
+
+test("close() in a handler finishes its batch, and returns the next one", async () => {
+  broker.enqueue(numbered(7));
+  await consume({ maxMessages: 5, concurrency: 2 }, () =>
+    sleep(10).then(() => broker.connection.close()),
+  );
+  await advance(3_000);
+  expect([sizes, [...broker.queue.keys()], vi.getTimerCount()]).toEqual([[5], ["m5", "m6"], 0]);
+  expect(broker.queue.get("m5")?.visibleAt).toBeLessThan(1_000);
+});
+
+test.for([
+  ["a.fifo", {}, "INVALID_DESTINATION"],
+  ["jobs", { maxMessages: 1_001 }, "INVALID_ARGUMENT"],
+  ["jobs", { maxBytes: 0 }, "INVALID_ARGUMENT"],
+  ["jobs", { maxWaitMs: 60_000, maxExtensionMs: 1_000 }, "INVALID_ARGUMENT"],
+] as const)("refuses %s with %j", async ([queue, options, code]) => {
+  await expect(broker.connection.consumeBatch(queue, () => {}, options)).rejects.toMatchObject({
+    code,
+  });
+});
