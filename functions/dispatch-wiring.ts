@@ -21,6 +21,7 @@ import type { FaultMonitor } from "./health/monitor.ts";
 import { explainBrokerRetries } from "./health/retries.ts";
 import { monitorBrokerFunction } from "./health/wiring.ts";
 import { createSourceResolver } from "./shared/sources.ts";
+import { createStandbyMarkers } from "./shared/standby-markers.ts";
 import { getBodyCopyLimits, getRemoteCallLimits } from "./shared/time-reserve.ts";
 import { createSharedPorts } from "./shared/wiring.ts";
 import { createObserver, createPowertoolsSinks } from "./telemetry/broker.ts";
@@ -57,6 +58,11 @@ async function createHandler(
       planFormat,
     }),
     cancellations: createCancellationStore({ dynamo, table: environment.own.auditTable }),
+    standbyMarkers: createStandbyMarkers(
+      environment.setup,
+      getRemoteCallLimits({ handlerTimeoutMs: environment.timeoutSeconds * 1_000 }),
+      addressResolver,
+    ),
     newAttempt: createAttemptId,
     handlerTimeoutMs: environment.timeoutSeconds * 1_000,
     targets: createMessageSender({ addressResolver, sqs, sns, peerSqs, hasLegacyGroupIds }),

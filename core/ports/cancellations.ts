@@ -16,3 +16,5 @@ export interface CancellationStore {
   /** Returns the markers that may apply to a message. Concurrent reads share one call. */
   read(destination: Destination, id: string): Promise<readonly Cancellation[]>;
 }
+
+export type CancellationReader = Pick<CancellationStore, "read">;

@@ -2,7 +2,7 @@ import { AccountPrincipal, PolicyDocument, PolicyStatement } from "aws-cdk-lib/a
 import { allMarkersCondition } from "../access/cancellations.ts";
 import type { Topology } from "../config/topology.ts";
 
-/** Extends the audit table's policy, so that a partner's clients in another account can cancel. */
+/** Extends the audit table's policy, so that a partner in another account can use its markers. */
 export function admitPartners(
   { local }: Topology,
   policy: PolicyDocument | undefined,
@@ -15,7 +15,7 @@ export function admitPartners(
     new PolicyStatement({
       sid: "AdmitCancellations",
       principals: [...accounts].map((account) => new AccountPrincipal(account)),
-      actions: ["dynamodb:UpdateItem"],
+      actions: ["dynamodb:UpdateItem", "dynamodb:GetItem", "dynamodb:BatchGetItem"],
       resources: [local.tableArn(local.auditTable)],
       conditions: allMarkersCondition,
     }),

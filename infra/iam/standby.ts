@@ -1,9 +1,10 @@
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import { listAdmittingJournals } from "../../core/config/journal-writers.ts";
 import { listJournalQueues, listTopicStandbys } from "../../core/config/journals.ts";
-import { listPrimariesOf } from "../../core/config/standby.ts";
+import { listPrimariesOf, listStandbysOf } from "../../core/config/standby.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
 import { buildBucketArn } from "../../core/destination/location.ts";
+import { getMarkerReadPermission } from "../access/cancellations.ts";
 import type { Topology } from "../config/topology.ts";
 import type { Permission } from "../constructs/function.ts";
 import { getFaultNotePermission } from "./health.ts";
@@ -75,7 +76,7 @@ export function getListingPermissions({ config, local }: Topology): Permission[]
   return [{ actions: ["sqs:SendMessage"], resources: [local.queueArn(local.pendingCopiesQueue)] }];
 }
 
-/** Returns what dispatch needs to send copies and receipts, and to retry them. */
+/** Returns what dispatch needs to send and retry copies, and to read its standbys' markers. */
 export function getCopyPermissions({ config, local, getAddresses }: Topology): Permission[] {
   const pendingArn = local.queueArn(local.pendingCopiesQueue);
   const journalArns = listAdmittingJournals(config).map(({ primary, standby }) => {
@@ -85,6 +86,7 @@ export function getCopyPermissions({ config, local, getAddresses }: Topology): P
   return [
     { actions: receiveActions, resources: [pendingArn] },
     { actions: ["sqs:SendMessage"], resources: [pendingArn, ...journalArns] },
+    ...listStandbysOf(config, config.broker).map(getAddresses).map(getMarkerReadPermission),
   ];
 }
 

@@ -40,8 +40,8 @@ export class PendingCopies extends Construct {
     const policy = new ManagedPolicy(this, "Policy", {
       roles: [dispatch.role],
       statements: getCopyPermissions(topology).map(
-        ({ actions, resources }) =>
-          new PolicyStatement({ actions: [...actions], resources: [...resources] }),
+        ({ actions, resources, conditions = {} }) =>
+          new PolicyStatement({ actions: [...actions], resources: [...resources], conditions }),
       ),
     });
     addQueueEventSource(this, "Batches", {

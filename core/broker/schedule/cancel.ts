@@ -1,5 +1,5 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { findStandby } from "../../config/standby.ts";
+import { findStandby, listStandbysFor } from "../../config/standby.ts";
 import { toDestination } from "../../destination/destination.ts";
 import { groupBy } from "../../group-by.ts";
 import type { ScheduledRecord } from "../../model/scheduled.ts";
@@ -34,7 +34,7 @@ export async function* cancelScheduledRows(
   for (const shard of shards)
     for await (const page of readPages(ports.stateStore, shard)) {
       const matching = page.filter(({ value }) => matches(value));
-      const results = await Promise.all(matching.map((row) => cancelRow(ports, row)));
+      const results = await Promise.all(matching.map((row) => cancelRow(ports, config, row)));
       const cancelled = results.filter((row) => row !== undefined);
       failure ??= await sendReceipts(ports, config, cancelled);
       yield* cancelled;
@@ -44,15 +44,18 @@ export async function* cancelScheduledRows(
 
 async function cancelRow(
   { stateStore, cancellations, clock }: CancelPorts,
+  config: BrokerConfig,
   row: ScheduledRow,
 ): Promise<ScheduledRow | undefined> {
   const { endedAs, deliveryTime, messageId: id, destination, timestamp } = row.value;
   if (endedAs) return endedAs === "cancelled" ? row : undefined;
   // The tick may be sending a message that is nearly due. One that is long overdue is stuck.
-  if (Math.abs(deliveryTime - clock()) <= maxQueueDelayMs) {
-    if (!cancellations) return undefined;
-    await cancellations.write({ id, destination: toDestination(destination), at: timestamp });
-  }
+  const isNearlyDue = Math.abs(deliveryTime - clock()) <= maxQueueDelayMs;
+  if (isNearlyDue && !cancellations) return undefined;
+  const marker = { id, destination: toDestination(destination), at: timestamp };
+  // A lost primary still has its own row. When it returns, it reads its standby's markers.
+  const isStandby = listStandbysFor(config, marker.destination).includes(config.broker);
+  if (isNearlyDue || isStandby) await cancellations?.write(marker);
   return endScheduled(stateStore, row, "cancelled");
 }
 

@@ -1,12 +1,17 @@
+import { findStandby } from "../../config/standby.ts";
 import { getBackOffSeconds } from "../../delivery/back-off.ts";
 import { splitComposite } from "../../destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../destination/destination.ts";
+import { isFifo } from "../../destination/fifo.ts";
+import type { BrokerId } from "../../ids.ts";
+import { findCoveringPromotion } from "../../link/demotion.ts";
+import { isForced } from "../../link/promotion.ts";
 import type { Arrival } from "../../message/decode/arrival.ts";
-import type { TransportRecord } from "../../message/message.ts";
-import type { ScheduledMessage } from "../../message/schedule.ts";
+import { isDeduplicated } from "../../message/deduplication.ts";
+import type { Message, TransportRecord } from "../../message/message.ts";
 import { headerAttribute, readTextAttribute } from "../../message/wire/attributes.ts";
 import { parseHeader } from "../../message/wire/header.ts";
-import type { CancellationStore } from "../../ports/cancellations.ts";
+import type { CancellationReader, CancellationStore } from "../../ports/cancellations.ts";
 import type { StateStore } from "../../ports/state.ts";
 import type { RecordOutcome } from "../dispatch/intake/outcome.ts";
 import { type Step, toRetryStep } from "../dispatch/intake/steps.ts";
@@ -21,9 +26,11 @@ export interface CancellationPorts {
   readonly identity: BrokerIdentity;
   readonly stateStore: StateStore;
   readonly cancellations: CancellationStore;
+  readonly standbyMarkers?: (standby: BrokerId) => CancellationReader;
 }
 
 type Ports = CancellationPorts & CollectorPorts;
+type MessageArrival = Extract<Arrival, { arrival: "message" }>;
 
 /**
  * Drops the cancelled messages of a wave, and passes all other records to `route`. Returns the
@@ -37,10 +44,12 @@ export async function routeUnlessCancelled(
   now: number,
   route: (wave: Wave) => Promise<readonly RecordOutcome[]>,
 ): Promise<readonly RecordOutcome[]> {
-  if (!wave.arrivals.some(isScheduledArrival)) return route(wave);
+  if (!wave.arrivals.some((arrival) => mayBeCancelled(wave, arrival))) return route(wave);
   const results = await Promise.all(
     wave.arrivals.map((arrival, index) =>
-      applyMarkers(ports, wave.records[index] as TransportRecord, arrival, now),
+      mayBeCancelled(wave, arrival)
+        ? applyMarkers(ports, wave.records[index] as TransportRecord, arrival, now)
+        : arrival,
     ),
   );
   const arrivals = results.filter((result) => "arrival" in result);
@@ -55,13 +64,12 @@ export async function routeUnlessCancelled(
 async function applyMarkers(
   ports: Ports,
   record: TransportRecord,
-  arrival: Arrival,
+  arrival: MessageArrival,
   now: number,
 ): Promise<Arrival | RecordOutcome> {
-  if (!isScheduledArrival(arrival)) return arrival;
   const { ref, message } = arrival;
   // A promotion or a renewal must not take a cancelled message to a broker that has no marker.
-  if (message.deliveryTime > now && !isFromBroker(record)) return arrival;
+  if ((message.deliveryTime ?? now) > now && !isFromBroker(record)) return arrival;
   const parts = splitComposite(message.destination);
   const outcome = { ref, messageId: message.id };
   try {
@@ -81,24 +89,51 @@ async function applyMarkers(
   }
 }
 
-async function dropIfCancelled(
-  { cancellations, stateStore, identity, copies }: Ports,
-  message: ScheduledMessage,
-  now: number,
-): Promise<boolean> {
-  if (!(await findCancellation(cancellations, message))) return false;
+async function dropIfCancelled(ports: Ports, message: Message, now: number): Promise<boolean> {
+  const { cancellations, stateStore, identity, copies } = ports;
+  const { deliveryTime = now } = message;
+  const isCancelled =
+    (await findCancellation(cancellations, message)) ??
+    (await isCancelledAtStandby(ports, message, now));
+  if (!isCancelled) return false;
   // The tick would otherwise keep showing the row to dispatch.
   const row =
-    message.deliveryTime > now && (await readScheduled(stateStore, message, identity.hash));
+    deliveryTime > now &&
+    (await readScheduled(stateStore, { ...message, deliveryTime }, identity.hash));
   if (row && !row.value.endedAs) await endScheduled(stateStore, row, "cancelled");
   copies.close(message);
   return true;
 }
 
-function isScheduledArrival(
-  arrival: Arrival,
-): arrival is Extract<Arrival, { arrival: "message" }> & { readonly message: ScheduledMessage } {
-  return arrival.arrival === "message" && arrival.message.deliveryTime !== undefined;
+/**
+ * Only the standby has the markers that were written while this broker was down. A failing standby
+ * does not stop delivery.
+ */
+async function isCancelledAtStandby(
+  { standbyMarkers, copies: { config } }: Ports,
+  message: Message,
+  now: number,
+): Promise<boolean> {
+  const isDue = message.deliveryTime !== undefined && message.deliveryTime <= now;
+  const standby = isDue && config && findStandby(config, config.broker, message.destination);
+  if (!standby || !standbyMarkers) return false;
+  return findCancellation(standbyMarkers(standby.broker), message).then(Boolean, () => false);
+}
+
+/**
+ * A demoted primary that could not read this broker's markers forwards a due message without its
+ * delivery time. A marker identifies that message, unless ordinary sends can have the same id.
+ */
+function mayBeCancelled({ source, broker }: Wave, arrival: Arrival): arrival is MessageArrival {
+  if (arrival.arrival !== "message") return false;
+  const { message } = arrival;
+  if (message.deliveryTime !== undefined) return true;
+  const { destination, brokerPath, recovery, timestamp } = message;
+  const sender = source.kind === "inbound" && brokerPath.at(-1);
+  const promotion = sender && findCoveringPromotion(broker, sender, destination);
+  if (!promotion || !isForced(promotion) || isFifo(destination) || isDeduplicated(message))
+    return false;
+  return recovery ? recovery === "late" : timestamp <= (promotion.acknowledgedAt ?? Infinity);
 }
 
 /** A producer's header has no id. */

@@ -7,7 +7,11 @@ import type { BrokerId } from "../../ids.ts";
 import { isDeduplicated } from "../../message/deduplication.ts";
 import type { Message } from "../../message/message.ts";
 import type { ScheduledRecord } from "../../model/scheduled.ts";
-import type { Cancellation, CancellationStore } from "../../ports/cancellations.ts";
+import type {
+  Cancellation,
+  CancellationReader,
+  CancellationStore,
+} from "../../ports/cancellations.ts";
 import { describeError } from "../health/faults.ts";
 
 /** Returns another broker's markers. Throws if that broker would ignore them. */
@@ -58,7 +62,7 @@ export async function writeMarkers(
  * Only the sends of a `deduplicationId` share an id, so only their cancellation depends on clocks.
  */
 export async function findCancellation(
-  store: CancellationStore,
+  store: CancellationReader,
   { id, destination, timestamp }: Pick<Message, "id" | "destination" | "timestamp">,
 ): Promise<Cancellation | undefined> {
   return (await store.read(destination, id)).find(

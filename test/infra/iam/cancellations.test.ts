@@ -52,7 +52,7 @@ test("an audit table admits the markers of a partner in another account", () => 
   const policy = admitPartners(describeBroker("eu", { account: "222222222222" }), undefined);
   expect(new Stack().resolve(policy).Statement).toMatchObject([
     {
-      Action: "dynamodb:UpdateItem",
+      Action: ["dynamodb:UpdateItem", "dynamodb:GetItem", "dynamodb:BatchGetItem"],
       Principal: { AWS: { "Fn::Join": ["", expect.arrayContaining([":iam::111111111111:root"])] } },
       Condition: { "ForAllValues:StringLike": { "dynamodb:LeadingKeys": ["cancelled|*"] } },
     },

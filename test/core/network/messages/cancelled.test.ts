@@ -7,6 +7,7 @@ import { type SimulatedNetwork, simulate } from "../../../support/simulator/netw
 import { decide } from "../../../support/simulator/promotions.ts";
 import {
   cancelByMarker,
+  cancelScheduled,
   countScheduledRows,
   recordDeliveries,
 } from "../../../support/simulator/scheduled.ts";
@@ -183,6 +184,49 @@ describe("with a standby", () => {
       expect(listTexts()).toEqual(["kept"]);
     },
   );
+
+  describe("whose markers the returning primary cannot read", () => {
+    async function promoteAndReturn(net: SimulatedNetwork, cancel: () => Promise<unknown>) {
+      await net.run(5_000);
+      fail(net, "a");
+      await net.promote("a", "b");
+      await cancel();
+      await net.run(30 * minute);
+      net.heal("a");
+      net.resume("a");
+      await net.run(5 * minute);
+    }
+    const cancelAtStandby = (net: SimulatedNetwork, id: string) =>
+      net.broker("b").cancellations.write({ id, at: net.now() });
+
+    test.for([queue, topic])(
+      "the promoted broker drops a cancelled message of %s",
+      async (name) => {
+        const { net, listTexts } = await start(protectedNetwork);
+        const id = await send(net, name, "cancelled", { delayMs: 10 * minute });
+        await send(net, name, "kept", { delayMs: 10 * minute });
+        await promoteAndReturn(net, () => cancelAtStandby(net, id));
+        expect(listTexts()).toEqual(["kept"]);
+      },
+    );
+
+    test("it also drops one whose row an operator has cancelled", async () => {
+      const { net, listTexts } = await start(protectedNetwork);
+      const id = await send(net, queue, "cancelled", { delayMs: 25 * minute });
+      await send(net, queue, "kept", { delayMs: 25 * minute });
+      await promoteAndReturn(net, () => cancelScheduled(net, "b", [id]));
+      expect(listTexts()).toEqual(["kept"]);
+    });
+
+    test("it keeps an ordinary send that has a cancelled deduplicationId", async () => {
+      const { net, listTexts } = await start(protectedNetwork);
+      net.stall("a");
+      await net.connect("a").send(queue, "ordinary", { deduplicationId: "x" });
+      const id = deriveMessageId(toDestination(queue), "x", sha256);
+      await promoteAndReturn(net, () => cancelAtStandby(net, id));
+      expect(listTexts()).toEqual(["ordinary"]);
+    });
+  });
 
   test("a planned promotion ends a cancelled row instead of moving it", async () => {
     const { net } = await start(protectedNetwork);
