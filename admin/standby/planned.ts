@@ -6,7 +6,7 @@ import { findScheduled } from "../../core/broker/schedule/store.ts";
 import { canForward } from "../../core/config/connector-filter.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
-import { awsDepthLagMs, getCountSettleMs, getCrashRedeliveryMs } from "../../core/config/timing.ts";
+import { awsDepthLagMs, getCountSettleMs } from "../../core/config/timing.ts";
 import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -19,6 +19,7 @@ import {
   isForced,
   type Promotion,
 } from "../../core/link/promotion.ts";
+import { getUnroutedWaitMs } from "../../core/standby/unrouted-wait.ts";
 import { readConnections } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import { type AdminBroker, sendOperatorEvent } from "../shared/broker.ts";
@@ -233,7 +234,7 @@ async function requireMovedBacklog(
   if (waitMs <= 0) return undefined;
   if (dryRun) return waitForUnrouted(primary, forced, Date.now(), options);
   await sleep(waitMs, undefined, { signal }).catch(() => checkWaitOptions({ signal }));
-  const redeliveredAt = routedAt + getCrashRedeliveryMs(settleMs);
+  const redeliveredAt = routedAt + getUnroutedWaitMs(settleMs);
   const warning = await waitForUnrouted(primary, forced, redeliveredAt, options);
   // This throws if another operator has replaced the promotion during the wait.
   await findUnconfirmed(network, forced);

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { getQueueEndpoint, type QueueEndpoint } from "../../aws/shared/addresses.ts";
 import { SpanMqError } from "../../client/internal.ts";
+import { listFeedLanes, listTopicFeeds } from "../../core/config/feeds.ts";
 import { hasFifoIngress, listLinkLanes } from "../../core/config/fifo-lanes.ts";
+import { listTopicStandbys } from "../../core/config/journals.ts";
 import { addReading, type Emptiness } from "../../core/delivery/emptiness.ts";
 import type { Promotion } from "../../core/link/promotion.ts";
 import type { AdminBroker } from "../shared/broker.ts";
@@ -12,8 +14,8 @@ import { checkWaitOptions, type WaitOptions } from "./wait.ts";
 const pollIntervalMs = 500;
 
 /**
- * Waits for the messages that an old primary has accepted but not routed. SQS hides those of a
- * crashed invocation for minutes, and the standby may have recovered them. New traffic can keep the
+ * Waits for the messages that an old primary has accepted but not routed. SQS hides a failed one
+ * until its next retry is due, and the standby may have recovered them. New traffic can keep the
  * counts above zero, so the wait also ends at `redeliveredAt`. It then returns a warning if any
  * messages are left.
  */
@@ -64,5 +66,15 @@ function listIntakeQueues({ config, addresses: { own } }: AdminBroker): QueueEnd
       listLinkLanes(link).map((isFifo) => own.inboundQueue(link.from, link.name, isFifo)),
     );
   const fifoIngress = hasFifoIngress(config) ? [own.ingressFifoQueue] : [];
-  return [own.ingressQueue, ...fifoIngress, ...inbound].map((name) => getQueueEndpoint(own, name));
+  // The feed could forward a message after a merge has moved it into the standby's subscription.
+  const feeds =
+    listTopicStandbys(config).length > 0
+      ? [
+          ...listFeedLanes(config).map(own.feedQueue),
+          ...listTopicFeeds(config).map(own.topicFeedQueue),
+        ]
+      : [];
+  return [own.ingressQueue, ...fifoIngress, ...inbound, ...feeds].map((name) =>
+    getQueueEndpoint(own, name),
+  );
 }

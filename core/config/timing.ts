@@ -35,11 +35,3 @@ export function getCountSettleMs(limits: {
 }): number {
   return viewPropagationMs + limits.handlerTimeoutMs + limits.depthLagMs;
 }
-
-/**
- * Returns a time within which SQS redelivers the messages of a crashed dispatch invocation. SQS
- * hides them for about six handler timeouts. On AWS, `countSettleMs` exceeds the handler timeout.
- */
-export function getCrashRedeliveryMs(countSettleMs: number): number {
-  return 6 * countSettleMs;
-}

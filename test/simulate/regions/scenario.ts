@@ -1,10 +1,7 @@
-import {
-  awsDepthLagMs,
-  getCountSettleMs,
-  getCrashRedeliveryMs,
-} from "../../../core/config/timing.ts";
+import { awsDepthLagMs, getCountSettleMs } from "../../../core/config/timing.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { findPromotionBetween, isForced } from "../../../core/link/promotion.ts";
+import { getUnroutedWaitMs } from "../../../core/standby/unrouted-wait.ts";
 import type { OrderResult } from "../../support/histories/order-gate.ts";
 import { createPicks, type Picks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
@@ -245,7 +242,7 @@ async function awaitsUnrouted(world: World, at: string, peer: string): Promise<b
   const decision = await readDecision(world, peer, at);
   if (!decision || !isForced(decision) || world.countUnrouted(at) === 0) return false;
   const settleMs = getCountSettleMs({ handlerTimeoutMs: minute, depthLagMs: awsDepthLagMs });
-  const limitMs = getCrashRedeliveryMs(settleMs);
+  const limitMs = getUnroutedWaitMs(settleMs);
   return world.net.now() < (decision.acknowledgedAt ?? 0) + limitMs;
 }
 
