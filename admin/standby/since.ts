@@ -1,6 +1,36 @@
+import { helloRows } from "../../core/broker/state/rows.ts";
+import { toDestination } from "../../core/destination/destination.ts";
 import { describeCount } from "../../core/standby/job-counts.ts";
+import { findStartTime, type TimeLimit } from "../../core/standby/selection.ts";
+import type { AdminBroker } from "../shared/broker.ts";
 import type { RecoveryCount, RecoveryResult } from "../types/standby.ts";
 import { formatNames } from "./format.ts";
+
+/**
+ * Warns of the queues that have no receipts, although the primary's last probe named a plain
+ * consumer. The standby refuses a promotion only for those that the network file declares.
+ */
+export async function adviseSince(
+  { stateStore }: AdminBroker,
+  limit: TimeLimit,
+  result: RecoveryResult,
+): Promise<RecoveryResult> {
+  if (limit.since === "all") return result;
+  const plainQueues = (await helloRows(stateStore).list())
+    .filter(({ value }) => value.hello.from === result.from)
+    .flatMap(({ value }) => value.hello.plainQueues ?? []);
+  const names = result.destinations
+    .filter(({ total, hasReceipts, needsSince }) => total > 0 && !hasReceipts && !needsSince)
+    .map(({ destination }) => destination)
+    .filter(
+      (name) => plainQueues.includes(name) && findStartTime(limit, toDestination(name)) === 0,
+    );
+  if (names.length === 0) return result;
+  const advice =
+    `${formatNames(names)}: a Lambda function or another plain consumer at ${result.from} has ` +
+    "sent no receipt, so the count can include consumed messages. Limit them with --since.";
+  return { ...result, warning: [result.warning, advice].filter(Boolean).join("\n") };
+}
 
 /** Adds to a promotion's warning what `since` left out, and where it had no effect. */
 export function reportSince(result: RecoveryResult, since: number): RecoveryResult {

@@ -31,4 +31,6 @@ export interface Hello {
   readonly counter: number;
   /** The connector is being removed, and the sender has no more messages in flight on the link. */
   readonly stopped?: true | undefined;
+  /** For a standby: the queues that it protects whose consumers may send no receipts. */
+  readonly plainQueues?: readonly string[] | undefined;
 }

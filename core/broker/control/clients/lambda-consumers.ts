@@ -1,9 +1,11 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { findStandby, listStandbysOf } from "../../../config/standby.ts";
 import {
   type DestinationKey,
   toDestination,
   toDestinationKey,
 } from "../../../destination/destination.ts";
+import type { BrokerId } from "../../../ids.ts";
 import type { DiscoveredRecord } from "../../../model/records.ts";
 import type { EventSender } from "../../../ports/control.ts";
 import type { EventSourceMappings, QueueMapping } from "../../../ports/mappings.ts";
@@ -27,6 +29,8 @@ interface KnownState {
 
 /** Distinguishes a queue's count of Lambda consumers from a topic's count of subscriptions. */
 const rowPrefix = "lambda|";
+/** A probe must fit into one row, and a queue's name can have 900 bytes. */
+const maxPlainQueues = 200;
 
 /**
  * Registers each enabled Lambda event source mapping on the broker's queues as a consumer. It
@@ -52,6 +56,24 @@ export async function discoverLambdaConsumers(
     if (count !== previousCount || stored?.value.lookedAt === 0)
       await recordCount(ports, config, { key, count, stored }, now);
   }
+}
+
+/** Lists the queues that `standby` protects, and that have a Lambda or declared consumer. */
+export async function listPlainQueues(
+  stateStore: StateStore,
+  config: BrokerConfig,
+  standby: BrokerId,
+): Promise<DestinationKey[]> {
+  if (!listStandbysOf(config, config.broker).includes(standby)) return [];
+  const discovered = (await discoveryRows(stateStore).list())
+    .filter(({ id }) => id.startsWith(rowPrefix))
+    .map(({ id }) => id.slice(rowPrefix.length));
+  return [...new Set([...discovered, ...config.consumers.map(({ destination }) => destination)])]
+    .map((key) => toDestination(key))
+    .filter(({ kind }) => kind === "queue")
+    .filter((queue) => findStandby(config, config.broker, queue)?.broker === standby)
+    .slice(0, maxPlainQueues)
+    .map(toDestinationKey);
 }
 
 /**

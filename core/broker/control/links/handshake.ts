@@ -26,6 +26,7 @@ import type { OutgoingEvent } from "../../../ports/control.ts";
 import { topicEncoding } from "../../header-encoding.ts";
 import { updateBrokerRecord } from "../../state/broker-record.ts";
 import { brokerRow, helloRows, linkRows } from "../../state/rows.ts";
+import { listPlainQueues } from "../clients/lambda-consumers.ts";
 import { resetPeerSync } from "../demand/store.ts";
 import { recordOutdatedPeer, recordPeerUpgrade } from "../maintenance/upgrade.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
@@ -70,6 +71,7 @@ export async function probeLink(
   );
   const checked = await checkLinkRemoval(ports, config, connector, probed, now);
   const record = withReportedState(stored?.value, checked, connector, now);
+  const plainQueues = await listPlainQueues(ports.stateStore, config, connector.to);
   const sendResult = await ports.probes.send({
     link,
     from: config.broker,
@@ -81,6 +83,7 @@ export async function probeLink(
     keys,
     counter: now,
     ...(record.removal?.state === "stopped" && { stopped: true }),
+    ...(plainQueues.length > 0 && { plainQueues }),
   });
   return {
     destinations: [
