@@ -1,21 +1,23 @@
 import { randomUUID } from "node:crypto";
 import { invalidArgument, requireOptions, type SpanMqError } from "../../client/internal.ts";
+import { writeDemotionNotice } from "../../core/broker/standby/promotion/notice.ts";
 import { listPrimariesOf } from "../../core/config/standby.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
+import { findPromotionBetween, isForced } from "../../core/link/promotion.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { parseName } from "../shared/names.ts";
-import type { AdminNetwork } from "../shared/network.ts";
+import { type AdminNetwork, withTimeout } from "../shared/network.ts";
 import type { PromoteRequest, RecoveryResult } from "../types/standby.ts";
 import { readLastHeard } from "./contact.ts";
 import { runJob } from "./job.ts";
 import { promotePlanned } from "./planned.ts";
-import { reportSince } from "./since.ts";
+import { adviseSince, reportSince } from "./since.ts";
 import { getStoredGaps } from "./status.ts";
 import { addSubscriptions, listUnrecoverable } from "./subscriptions.ts";
 import { checkWaitOptions, toTime } from "./wait.ts";
 
-/** Unless the promotion is planned, this calls only the region of `to`. */
+/** Unless the promotion is planned, this needs only the region of `to`. */
 export async function promote(
   network: AdminNetwork,
   request: PromoteRequest,
@@ -39,10 +41,13 @@ export async function promote(
       sinceFor: toDestinationKey(parseName(request.sinceFor)),
     }),
   } as const;
-  const result = addSubscriptions(
-    await runJob(standby, job, request),
-    listUnrecoverable(standby, from),
-  );
+  const recovered = await runJob(standby, job, request).finally(async () => {
+    if (request.dryRun || request.signal?.aborted) return;
+    // The primary is often unreachable. The standby keeps telling it in any case.
+    await withTimeout(notifyPrimary(network, request), network.timeoutMs, from).catch(() => {});
+  });
+  const advised = request.dryRun ? await adviseSince(standby, job, recovered) : recovered;
+  const result = addSubscriptions(advised, listUnrecoverable(standby, from));
   // The promotion has succeeded, even if this reading fails.
   const lastHeardAt = (await readLastHeard(standby).catch(() => undefined))?.get(from);
   const notCovered = getStoredGaps(standby.config, from);
@@ -51,6 +56,13 @@ export async function promote(
     ...(lastHeardAt !== undefined && { lastHeardAt }),
     ...(notCovered.length > 0 && { notCovered }),
   };
+}
+
+async function notifyPrimary(network: AdminNetwork, { from, to }: PromoteRequest): Promise<void> {
+  const { record } = await network.open(to);
+  const promotion = findPromotionBetween(record, brokerId(from), brokerId(to));
+  if (promotion?.from === from && isForced(promotion) && promotion.acknowledgedAt === undefined)
+    await writeDemotionNotice((await network.open(from)).stateStore, promotion);
 }
 
 function chooseSince({

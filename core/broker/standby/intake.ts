@@ -16,6 +16,7 @@ import type { CopyCollector } from "./copies/collector.ts";
 import { type CollectorPorts, isSameDestination, needsCopy, notePlans } from "./dispatch.ts";
 
 export { mergeRepeatedSends } from "./copies/repeats.ts";
+export { holdUntilDemoted } from "./promotion/notice.ts";
 
 /**
  * Adds the receipts that clients could not send to a standby to the batch's journal entries. They

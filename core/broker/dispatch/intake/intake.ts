@@ -19,6 +19,7 @@ import { findSetAsideEntry } from "../../set-aside/targets.ts";
 import { CopyCollector, type JournalWritePorts } from "../../standby/dispatch.ts";
 import {
   finishCopies,
+  holdUntilDemoted,
   mergeRepeatedSends,
   noteArrivals,
   relayReceipts,
@@ -253,7 +254,7 @@ function listMessages({ source, broker, records, arrivals }: Wave): readonly Rou
 
 async function planWave(
   ports: IntakePorts,
-  { source, broker }: Wave,
+  { source, broker, records }: Wave,
   messages: readonly RoutableMessage[],
   now: number,
 ): Promise<readonly PlannedMessage[]> {
@@ -297,7 +298,8 @@ async function planWave(
     ...withheld,
     ...withoutBody,
   ];
-  return reportOrderRisks(ports, await keepBehindSetAside(ports, planned, broker, now), now);
+  const held = await holdUntilDemoted(ports, { broker, records }, planned, now);
+  return reportOrderRisks(ports, await keepBehindSetAside(ports, held, broker, now), now);
 }
 
 async function planRuns(
@@ -314,7 +316,8 @@ async function planRuns(
     source.kind === "feed"
       ? await planFeedRuns(ports, source, records, messages, broker, now)
       : [await planRun(ports, records, messages, broker, now)];
-  const reported = await reportOrderRisks(ports, runs.flat(), now);
+  const held = await holdUntilDemoted(ports, { broker, records }, runs.flat(), now);
+  const reported = await reportOrderRisks(ports, held, now);
   return reported.every(requiresSend) ? runs : [];
 }
 

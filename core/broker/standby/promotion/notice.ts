@@ -1,0 +1,86 @@
+import { findStandby } from "../../../config/standby.ts";
+import { viewPropagationMs } from "../../../config/timing.ts";
+import type { BrokerId } from "../../../ids.ts";
+import { findPromotionBetween, type Promotion } from "../../../link/promotion.ts";
+import type { BrokerRecord } from "../../../model/records.ts";
+import type { EventSender } from "../../../ports/control.ts";
+import type { StateStore } from "../../../ports/state.ts";
+import { lateAgeMs } from "../../../standby/late-copies.ts";
+import type { Wave } from "../../dispatch/shared/source.ts";
+import type { PlannedMessage } from "../../dispatch/shared/types.ts";
+import { approvalRows } from "../../state/rows.ts";
+
+/*
+ * After an outage, a primary's dispatch can route its backlog before control has read the demotion.
+ * The operator therefore leaves a notice in the primary's table, if that is reachable. Operators
+ * may not write routing state, so the notice is an approval whose time is the promotion's epoch.
+ */
+
+interface NoticePorts {
+  readonly stateStore: StateStore;
+  readonly events: EventSender;
+}
+
+/** Records a forced promotion in the table of its primary. */
+export async function writeDemotionNotice(
+  stateStore: StateStore,
+  { to, epoch }: Promotion,
+): Promise<void> {
+  const rows = approvalRows(stateStore, "operator");
+  const id = getNoticeId(to);
+  await rows.tryWrite(id, { approvedAt: epoch }, await rows.read(id));
+}
+
+/**
+ * Retries the messages that a standby may have recovered, until control has applied the demotion.
+ * It reads the notice only for a message that has waited long enough to be recovered.
+ */
+export async function holdUntilDemoted(
+  ports: NoticePorts,
+  { broker, records }: Pick<Wave, "broker" | "records">,
+  planned: readonly PlannedMessage[],
+  now: number,
+): Promise<readonly PlannedMessage[]> {
+  const { config } = broker;
+  if (!config.primaries) return planned;
+  const oldRefs = new Set(
+    records.filter(({ sentAt }) => now - sentAt >= lateAgeMs).map(({ ref }) => ref),
+  );
+  const standbys = planned.map(({ message: { destination }, ref }) =>
+    destination.kind === "queue" && oldRefs.has(ref)
+      ? findStandby(config, config.broker, destination)?.broker
+      : undefined,
+  );
+  const promoted = new Set<BrokerId | undefined>();
+  for (const standby of new Set(standbys))
+    if (standby && (await checkNotice(ports, broker, standby, now))) promoted.add(standby);
+  return planned.map((entry, index) => {
+    if (!promoted.has(standbys[index])) return entry;
+    const { destination } = entry.message;
+    return { ...entry, plan: { action: "retry", reason: "behind-replay", destination } };
+  });
+}
+
+/** Returns whether a demotion is pending. It tells control, because the standby may be unable to. */
+async function checkNotice(
+  { stateStore, events }: NoticePorts,
+  broker: BrokerRecord,
+  to: BrokerId,
+  now: number,
+): Promise<boolean> {
+  const from = broker.config.broker;
+  const notice = await approvalRows(stateStore, "operator").read(getNoticeId(to));
+  if (!notice) return false;
+  const epoch = notice.value.approvedAt;
+  const stored = findPromotionBetween(broker, from, to);
+  if (stored && stored.epoch >= epoch) {
+    const { stage, since = 0 } = stored.progress ?? {};
+    return stored.epoch === epoch && (stage === "routing" || now < since + viewPropagationMs);
+  }
+  await events.send([{ to: from, event: { event: "promotion", promotion: { from, to, epoch } } }]);
+  return true;
+}
+
+function getNoticeId(standby: BrokerId): string {
+  return `demotion|${standby}`;
+}

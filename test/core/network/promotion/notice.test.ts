@@ -1,0 +1,40 @@
+import { expect, it } from "vitest";
+import { writeDemotionNotice } from "../../../../core/broker/standby/promotion/notice.ts";
+import { brokerId } from "../../../../core/ids.ts";
+import { bodies, simulate } from "../../../support/simulator/network.ts";
+import { decide, readPromotions } from "../../../support/simulator/promotions.ts";
+import { ledger, orders, standbyNetwork } from "../standby/journal-scene.ts";
+
+const minuteMs = 60_000;
+
+it.each([orders, ledger, "queue://all"])(
+  "a demotion notice holds the backlog of %s until its promotion ends",
+  async (queue) => {
+    const virtualDestinations = [{ compositeQueue: "all", forwardTo: [orders] }];
+    const net = await simulate(standbyNetwork("async", { virtualDestinations }));
+    const consumer = net.connect("us");
+    for (const name of [orders, ledger, "queue://logs"]) await consumer.consume(name);
+    await net.run(minuteMs);
+    async function sendDuringOutage(prefix: string): Promise<void> {
+      net.stall("us");
+      for (const text of bodies(prefix, 3)) await consumer.send(queue, text, { groupId: "g" });
+      await consumer.send("queue://logs", "unprotected");
+      await net.run(minuteMs);
+      net.resume("us");
+      await net.run(minuteMs);
+    }
+    // The standby announces nothing, so only the notice can tell the primary.
+    const promotion = { from: brokerId("us"), to: brokerId("eu"), epoch: net.now() };
+    await writeDemotionNotice(net.broker("us").stateStore, promotion);
+
+    await sendDuringOutage("moved");
+    expect(consumer.bodies()).toEqual(["unprotected"]);
+    expect(await readPromotions(net, "us")).toMatchObject([promotion]);
+    expect(net.depth("eu", queue === ledger ? ledger : orders)).toBe(3);
+
+    await decide(net, "us", "eu", { isEnded: true });
+    await net.run(5 * minuteMs);
+    await sendDuringOutage("kept");
+    expect(consumer.bodies()).toEqual(expect.arrayContaining(bodies("kept", 3)));
+  },
+);
