@@ -1,6 +1,5 @@
 import { createLambdaClients } from "../../aws/shared/management-clients.ts";
 import { checkInteger } from "../../client/internal.ts";
-import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { checkDeployedTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import { hasLargeMessages } from "../../core/config/large-messages.ts";
 import type { Network } from "../../core/config/network.ts";
@@ -22,8 +21,8 @@ import { checkJournal, checkProtection } from "./standby.ts";
 import { checkLinkSubscriptions } from "./topics.ts";
 
 interface Examination {
-  /** The configurations of all brokers that are being checked. */
-  readonly deployed: readonly BrokerConfig[];
+  /** All brokers that are being checked. */
+  readonly brokers: readonly AdminBroker[];
   /** The network file that the brokers should have been deployed from. */
   readonly expected: Network | undefined;
   readonly timeoutMs: number;
@@ -38,7 +37,7 @@ export async function runDoctor(
   const { timeoutMs = 30_000 } = options;
   checkInteger("timeoutMs", timeoutMs, 1);
   const { items, unreachable } = await readBrokers(network, options, async (broker) => [broker]);
-  const examination = { deployed: items.map(({ config }) => config), expected, timeoutMs };
+  const examination = { brokers: items, expected, timeoutMs };
   const checks = (await Promise.all(items.map((each) => checkBroker(each, examination)))).flat();
   for (const { broker, region, error } of unreachable)
     checks.push({
@@ -58,7 +57,7 @@ export async function runDoctor(
 
 function checkBroker(
   broker: AdminBroker,
-  { deployed, expected, timeoutMs }: Examination,
+  { brokers, expected, timeoutMs }: Examination,
 ): Promise<DoctorCheck[]> {
   const { config, record, setup } = broker;
   const checks: Promise<DoctorCheck>[] = [];
@@ -89,6 +88,7 @@ function checkBroker(
     add("broker", setup.region, { result: "error", message });
     return Promise.all(checks);
   }
+  const deployed = brokers.map((each) => each.config);
   const peers = deployed.filter((other) => other !== config);
   if (peers.length > 0) add("configuration", "peers", compareWithPeers(config, peers));
   if (expected) add("configuration", "file", compareWithFile(config, expected));
@@ -106,7 +106,7 @@ function checkBroker(
   if (hasLargeMessages(config))
     add("configuration", "large messages", checkLargeMessages(broker, deployed));
   for (const standby of listStandbysOf(config, config.broker))
-    add("standby", standby, checkProtection(broker, standby, deployed));
+    add("standby", standby, checkProtection(broker, standby, brokers));
   for (const primary of listPrimariesOf(config, config.broker))
     add("journal", primary, checkJournal(broker, primary, lambda));
   for (const connector of listOutgoingConnectors(config))

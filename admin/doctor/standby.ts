@@ -1,6 +1,5 @@
 import type { LambdaClient } from "@aws-sdk/client-lambda";
 import { journalRows } from "../../core/broker/state/rows.ts";
-import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listCoverageGaps } from "../../core/config/coverage.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import { readDestinations } from "../destinations/list.ts";
@@ -9,6 +8,7 @@ import { readLastHeard } from "../standby/contact.ts";
 import { describeLastHeard } from "../standby/format.ts";
 import { agreeOnStandbys } from "../standby/problems.ts";
 import { listStoringDestinations } from "../standby/status.ts";
+import { describeUnrecorded, readSubscriptionReport } from "../standby/unrecorded.ts";
 import { listConsumerQueues } from "../status/backlogs.ts";
 import type { DoctorFinding } from "../types/doctor.ts";
 import { checkPeerQueue } from "./peer-queue.ts";
@@ -17,10 +17,12 @@ import { checkPeerQueue } from "./peer-queue.ts";
 export async function checkProtection(
   broker: AdminBroker,
   standby: BrokerId,
-  deployed: readonly BrokerConfig[],
+  brokers: readonly AdminBroker[],
 ): Promise<DoctorFinding> {
   const { config } = broker;
-  const outdated = deployed.filter((other) => !agreeOnStandbys(config, other, config.broker));
+  const outdated = brokers
+    .map((other) => other.config)
+    .filter((other) => !agreeOnStandbys(config, other, config.broker));
   if (outdated.length > 0)
     return {
       result: "error",
@@ -33,6 +35,11 @@ export async function checkProtection(
   );
   const queues = await listConsumerQueues(broker, await readDestinations(broker), []);
   const gaps = listCoverageGaps(config, standby, listStoringDestinations(queues));
+  const atStandby = brokers.find((other) => other.config.broker === standby);
+  if (atStandby) {
+    const reports = [readSubscriptionReport(broker), readSubscriptionReport(atStandby)] as const;
+    gaps.push(...describeUnrecorded(...(await Promise.all(reports))));
+  }
   const notCovered = gaps.length > 0 ? ` Not covered: ${gaps.join(" ")}` : "";
   return { result: "ok", message: `Protects ${protects.join(", ")}.${notCovered}` };
 }

@@ -4,7 +4,7 @@ import { isRunning, type JobRecord } from "../../core/standby/jobs.ts";
 import type { TimeLimit } from "../../core/standby/selection.ts";
 import type { PromotionStatus, StandbyStatus } from "../types/standby.ts";
 import type { Problem, UnreachableBroker } from "../types/status.ts";
-import { describeLastHeard, describeWithheld, formatNames } from "./format.ts";
+import { describeLastHeard, describeWithheld, formatNames, formatUtc } from "./format.ts";
 import { findReport, type StandbyReport } from "./status.ts";
 
 /** A running job writes its progress every few seconds, and a crashed step is retried sooner. */
@@ -113,14 +113,16 @@ function checkWithheld(
     .at(-1);
   if (!latest?.subscriptions) return [];
   const limits = toLimitFlags(latest.request);
+  const countedAt = formatUtc(latest.state?.epoch ?? latest.startedAt);
+  const advice = `That count is from ${countedAt}, and some may have arrived since. A dry run counts again.`;
   return latest.subscriptions
     .filter(({ withheld }) => withheld)
     .map((count) => ({
       kind: "standby",
       broker: to,
       severity: "warning",
-      message: describeWithheld(count, to),
-      command: ["promote", "--from", from, "--to", to, ...limits, "--allow-repeats"],
+      message: `${describeWithheld(count, to)} ${advice}`,
+      command: ["promote", "--from", from, "--to", to, ...limits, "--dry-run"],
     }));
 }
 

@@ -14,6 +14,11 @@ import type { MeasuredQueue } from "../status/backlogs.ts";
 import type { PromotionStatus, StandbyStatus } from "../types/standby.ts";
 import { readLastHeard } from "./contact.ts";
 import { formatNames } from "./format.ts";
+import {
+  describeUnrecorded,
+  readSubscriptionReport,
+  type SubscriptionReport,
+} from "./unrecorded.ts";
 
 /** What one broker knows about standbys, as a primary and as a standby. */
 export interface StandbyReport {
@@ -25,6 +30,7 @@ export interface StandbyReport {
   readonly lastHeard: ReadonlyMap<string, number>;
   readonly jobs: readonly JobRecord[];
   readonly queues: readonly MeasuredQueue[];
+  readonly subscriptions: SubscriptionReport;
   /** The queues for which the broker is demoted, and has no link to move their messages. */
   readonly stranded: readonly string[];
 }
@@ -40,12 +46,13 @@ export async function readStandbyReport(
   const isStandby = listPrimariesOf(config, config.broker).length > 0;
   const { promotions = [] } = record;
   const isDemoted = promotions.some(({ from, isEnded }) => from === config.broker && !isEnded);
-  const [pending, journals, lastHeard, jobs, views] = await Promise.all([
+  const [pending, journals, lastHeard, jobs, views, subscriptions] = await Promise.all([
     isPrimary ? countMessages(broker, [getQueueEndpoint(own, own.pendingCopiesQueue)]) : 0,
     isStandby ? journalRows(stateStore).list() : [],
     isStandby ? readLastHeard(broker) : new Map<string, number>(),
     isStandby ? jobRows(stateStore).list() : [],
     isDemoted ? viewRows(stateStore).list() : [],
+    readSubscriptionReport(broker),
   ]);
   return {
     config,
@@ -56,6 +63,7 @@ export async function readStandbyReport(
     lastHeard,
     jobs: jobs.map(({ value }) => value),
     queues,
+    subscriptions,
     stranded: views
       .filter(({ value: { demotion, candidates } }) => demotion && candidates.length === 0)
       .map(({ id }) => id),
@@ -107,6 +115,9 @@ function describeStandby(
       ? [
           ...listCoverageGaps(config, standby, listStoringDestinations(atPrimary.queues)),
           ...(journal ? describeUncopied(atPrimary, standby, journal) : []),
+          ...(atStandby
+            ? describeUnrecorded(atPrimary.subscriptions, atStandby.subscriptions)
+            : []),
           ...describeUnrouted(atPrimary),
         ]
       : getStoredGaps(atStandby?.config, primary),

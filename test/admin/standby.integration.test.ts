@@ -21,6 +21,7 @@ import {
 import { describeCoverageGaps, withCoverageGaps } from "../../core/config/coverage.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
+import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { brokerId, connectionId } from "../../core/ids.ts";
@@ -164,6 +165,32 @@ describe("promote", () => {
     expect([...jobs, ...decisions]).toEqual([]);
   });
 
+  test.for([
+    [{}, { hasReceipts: false }, true],
+    [{ since: Date.now(), sinceFor: "logs" }, { hasReceipts: false }, true],
+    [{ since: Date.now() }, { hasReceipts: false }, false],
+    [{ all: true }, { hasReceipts: false }, false],
+    [{}, { hasReceipts: true }, false],
+    [{}, { hasReceipts: false, destination: "queue://logs" as DestinationKey }, false],
+  ] as const)(
+    "with %j and %j, advises --since for a Lambda consumer: %s",
+    async ([limits, fields, isAdvised]) => {
+      const { admin, eu } = setUp({
+        down: "us",
+        outcome: { destinations: [{ ...count, ...fields }] },
+      });
+      const hello = { from: "us", counter: 1, plainQueues: [orders] } as unknown as Hello;
+      await helloRows(eu.stateStore).write("us:link", { hello, heardAt: 1 }, undefined);
+      const { warning = "" } = await admin.promote({
+        from: "us",
+        to: "eu",
+        dryRun: true,
+        ...limits,
+      });
+      expect(/a Lambda function.*--since/.test(warning)).toBe(isAdvised);
+    },
+  );
+
   test("reports why the standby refused", async () => {
     const { admin } = setUp({ outcome: { phase: "refused", why: "pass since" } });
     await expect(admin.promote({ from: "us", to: "eu" })).rejects.toMatchObject({
@@ -256,12 +283,13 @@ describe("a finished job", () => {
 
     const { warning } = await admin.promote({ from: "us", to: "eu" });
     expect(warning).toMatch(/app:audit\) may lack 2 of its messages.*--allow-repeats/);
-    expect(await readStatus()).toContain(warning);
+    const counted = expect.stringContaining(`${warning} That count is from 1970-01-01T00:00:00Z`);
+    expect(await readStatus()).toContainEqual(counted);
 
     Object.assign(outcome, { subscriptions: [], startedAt: 2 });
     await admin.promote({ from: "us", to: "eu", allowRepeats: true });
     expect(jobs[1]).toMatchObject({ allowRepeats: true });
-    expect(await readStatus()).not.toContain(warning);
+    expect(await readStatus()).not.toContainEqual(counted);
   });
 
   test.for([
@@ -270,13 +298,13 @@ describe("a finished job", () => {
       { since: Date.UTC(2026, 2, 1), sinceFor: "a" },
       "--since 2026-03-01T00:00:00.000Z --since-for queue://a",
     ],
-  ] as const)("keeps %j in the command that sends withheld messages", async ([limits, flags]) => {
+  ] as const)("keeps %j in the command that counts withheld messages", async ([limits, flags]) => {
     const subscriptions = [{ ...count, subscription: "app:audit", withheld: 2 }];
     const outcome = { subscriptions, state: { hasRouted: true } } as const;
     const { admin } = setUp({ outcome, promotion: forced });
     await admin.promote({ from: "us", to: "eu", ...limits });
     const commands = (await admin.status()).problems.map(({ command }) => command?.join(" "));
-    expect(commands).toContain(`promote --from us --to eu ${flags} --allow-repeats`);
+    expect(commands).toContain(`promote --from us --to eu ${flags} --dry-run`);
   });
 
   test("says how to get the messages that a slow SNS may have missed", async () => {
@@ -396,21 +424,29 @@ describe("endPromotion", () => {
   describe.for([
     "us-sys-ingress",
     "us-sys-ingress.fifo",
+    "us-sys-feed",
     "us-in-eu-us_-eu",
     "us-in-eu-us_-eu.fifo",
   ])("with a message in %s", (queue) => {
-    const input = { ...oneWay, defaults: { queues: ["steps.fifo"] } };
+    const news = { destination: "topic://news", standby: { broker: "eu" } };
+    const us = { region, queues, destinationPolicies: [...protect("eu"), news] };
+    const input = {
+      ...oneWay,
+      brokers: { ...oneWay.brokers, us },
+      defaults: { queues: ["steps.fifo"] },
+    };
 
-    test("waits until the old primary has routed it", async () => {
+    test("waits until the old primary has routed it, even after the longest back-off", async () => {
       const depths = { [queue]: 1 };
       const { admin, decisions } = setUp({
         input,
         depths,
-        promotion: { ...forced, acknowledgedAt: Date.now() - 60_000 },
+        promotion: { ...forced, acknowledgedAt: Date.now() - 1_000 * getBackOffSeconds(1_000) },
         countSettleMs: 60_000,
       });
       const endedWhileWaiting: unknown[] = [];
-      const onProgress = () => {
+      const onProgress = ({ warning }: RecoveryResult) => {
+        expect(warning).toBeUndefined();
         if (depths[queue] === 1) endedWhileWaiting.push(decisions[0]?.isEnded ?? false);
         depths[queue] = 0;
       };
@@ -499,7 +535,7 @@ describe.each(["topic://prices", "topic://>"])("a subscription to %s at both bro
   const promotion = { ...forced, acknowledgedAt: 6 };
   const refusal = "app:audit) stays at us: eu has it too, and no record of its deliveries";
 
-  async function subscribeAtBoth(scene: Scene, rowAtEu = {}) {
+  async function setUpBoth(scene: Scene, rowAtEu = {}) {
     const eu = { region, topics: ["prices"] };
     const us = { ...eu, destinationPolicies: [{ destination: prices, standby: { broker: "eu" } }] };
     const brokers = setUp({ ...scene, input: { ...oneWay, brokers: { us, eu } } });
@@ -517,8 +553,37 @@ describe.each(["topic://prices", "topic://>"])("a subscription to %s at both bro
       await viewRows(stateStore).write(prices, view as never, undefined);
       await subscriptionRows(stateStore, prices).write(id, row as never, undefined);
     }
-    return brokers.admin;
+    return brokers;
   }
+  const subscribeAtBoth = async (scene: Scene, rowAtEu = {}) =>
+    (await setUpBoth(scene, rowAtEu)).admin;
+
+  test.for([
+    ["is named by status and doctor if the standby has no records", {}, true, true],
+    ["is not named if the standby has records", { isRecorded: true }, true, false],
+    ["is not named once the primary has removed it", {}, false, false],
+  ] as const)("%s", async ([, row, isAtPrimary, isNamed]) => {
+    const { admin, us, eu } = await setUpBoth({}, row);
+    const rows = durableRows(us.stateStore);
+    if (!isAtPrimary) await rows.write("app.audit", undefined, await rows.read("app.audit"));
+    const gap = /app:audit\): eu does not record.*withholds.*create it again at eu/;
+    const { standbys } = await admin.status();
+    const { message } = await checkProtection(us, brokerId("eu"), [us, eu]);
+    expect(standbys[0]?.notCovered.some((text) => gap.test(text))).toBe(isNamed);
+    expect(gap.test(message)).toBe(isNamed);
+  });
+
+  test.for([true, false])(
+    "gets no late copies once a merge starts (dry run: %s)",
+    async (dryRun) => {
+      const outcome = { state: { latePass: { after: 1 } } };
+      const { admin, eu } = await setUpBoth({ promotion, outcome });
+      await admin.promote(pair);
+      await admin.promote({ from: "eu", to: "us", planned: true, dryRun });
+      const [job] = await jobRows(eu.stateStore).list();
+      expect(job?.value.state).toEqual(dryRun ? outcome.state : {});
+    },
+  );
 
   test.for([true, false])("is not moved without records (dry run: %s)", async (dryRun) => {
     const admin = await subscribeAtBoth({});
