@@ -167,6 +167,6 @@ test("delivers scheduled messages while the standby's table hangs, and reports t
   expect(listReceived()).toEqual(numbered(9));
   const { problems } = await admin.status({ broker: "us" });
   expect(problems.map(({ message }) => message)).toContainEqual(
-    expect.stringMatching(/GetItem.*shop-eu-audit/),
+    expect.stringMatching(/GetItem.*shop-eu-sys-audit/),
   );
 });
