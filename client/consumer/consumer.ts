@@ -131,7 +131,7 @@ export function startConsumer(
       return deadLetterExpired(context, spec, record, message);
     }
     deliveries.set(record, delivery);
-    return deliverWithPolicy(delivery, async (deliveryCount) => {
+    const handle = async (deliveryCount: number): Promise<Outcome> => {
       // A crash during the first delivery shows only in SQS's count.
       const redelivered = deliveryCount > 1 || record.receiveCount > 1;
       const whole = readPointer(message) ? await download(message) : message;
@@ -146,7 +146,8 @@ export function startConsumer(
         handled.set(record, { message, received });
       if (outcome === "acknowledge") noteFinished(record, message);
       return outcome;
-    });
+    };
+    return deliverWithPolicy(delivery, handle, source.url);
   }
 
   function noteFinished(record: TransportRecord, message: Message): void {

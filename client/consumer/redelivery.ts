@@ -1,6 +1,7 @@
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
+import { readReceiveLimit } from "../../aws/sqs/receive-limit.ts";
 import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
-import { getBackOffSeconds } from "../../core/delivery/back-off.ts";
+import { getBackOffSeconds, maxReceiveLimit } from "../../core/delivery/back-off.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
@@ -43,16 +44,17 @@ const maxStoreRetrySeconds = 60;
 export async function deliverWithPolicy(
   delivery: Delivery,
   handle: (deliveryCount: number) => Promise<Outcome>,
+  queueUrl?: string,
 ): Promise<Outcome> {
   const { context, record, message } = delivery;
   const policies = context.config.destinationPolicies ?? [];
   const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
   if (!redeliveryPolicy) {
-    return handle(record.receiveCount).catch((cause: unknown) => {
+    return handle(record.receiveCount).catch(async (cause: unknown) => {
       if (isUnrecoverable(cause, message.id)) return deadLetterUnrecoverable(delivery, cause);
       if (isStoreFailure(cause)) context.onProblem(cause);
       else reportRedelivery(delivery, cause);
-      return "retry";
+      return (await findStoreRetry(delivery, cause, queueUrl)) ?? "retry";
     });
   }
 
@@ -70,7 +72,7 @@ export async function deliverWithPolicy(
     if (isStoreFailure(cause)) {
       context.onProblem(cause);
       await countPostponement(delivery);
-      const seconds = Math.min(getBackOffSeconds(record.receiveCount), maxStoreRetrySeconds);
+      const seconds = Math.min(2 ** record.receiveCount, maxStoreRetrySeconds);
       return { later: seconds * 1_000 };
     }
     const counts = isFirst ? await countDelivery(delivery) : countsBefore;
@@ -79,6 +81,22 @@ export async function deliverWithPolicy(
     reportRedelivery(delivery, cause);
     return { later: getRedeliveryDelayMs(redeliveryPolicy, failures, Math.random()) };
   }
+}
+
+/**
+ * Returns a quick retry if S3 or DynamoDB caused the failure, so that the message does not wait for
+ * a long visibility timeout after the repair. Returns undefined for any other cause, or if the
+ * queue may have too few receives for that. Never rejects.
+ */
+export async function findStoreRetry(
+  { context, record }: Delivery,
+  cause: unknown,
+  queueUrl: string | undefined,
+): Promise<Outcome | undefined> {
+  if (queueUrl === undefined || !isStoreFailure(cause)) return undefined;
+  const limit = await readReceiveLimit(context.sqs, queueUrl).catch(() => 0);
+  if (limit !== undefined && limit < maxReceiveLimit) return undefined;
+  return { later: 1_000 * getBackOffSeconds(record.receiveCount) };
 }
 
 /** Dead-letters a message whose handler threw on the last permitted delivery. Never rejects. */

@@ -1,3 +1,4 @@
+import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import type { Message } from "../../core/message/message.ts";
@@ -17,6 +18,7 @@ import {
   deadLetterFailed,
   deadLetterPostponed,
   deadLetterUnrecoverable,
+  findStoreRetry,
 } from "../consumer/redelivery.ts";
 import { isUnrecoverable } from "../consumer/unrecoverable.ts";
 import type { OnceOptions } from "../once/once.ts";
@@ -153,7 +155,9 @@ async function applyVerdict(
     const policies = context.config.destinationPolicies ?? [];
     const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
     // An SNS event has no receipt, and Lambda decides when to retry it.
-    if (!redeliveryPolicy || !record.receipt) return "retry";
+    if (!record.receipt) return "retry";
+    const storeRetry = await findStoreRetry(delivery, cause, parseQueueArn(record.sourceArn).url);
+    if (storeRetry || !redeliveryPolicy) return storeRetry ?? "retry";
     return { later: getRedeliveryDelayMs(redeliveryPolicy, transport.receiveCount, Math.random()) };
   }
 }

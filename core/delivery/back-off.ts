@@ -2,7 +2,7 @@
 export const maxSqsDelaySeconds = 900;
 
 /** The `maxReceiveCount` of the queues that a broker's functions read. SQS allows no more. */
-const brokerReceiveLimit = 1_000;
+export const maxReceiveLimit = 1_000;
 /** Two retries fit into two minutes. A message needs both if its destination is yet to be created. */
 const quickBackOffSeconds = 55;
 const slowBackOffSeconds = 1_800;
@@ -17,8 +17,8 @@ const slowReceives = 180;
  * @param receiveLimit The queue's `maxReceiveCount`, or 0 if it is unknown. A lower limit leaves
  * fewer quick retries, or none.
  */
-export function getBackOffSeconds(receiveCount: number, receiveLimit = brokerReceiveLimit): number {
-  const quickReceives = Math.min(receiveLimit, brokerReceiveLimit) - slowReceives;
+export function getBackOffSeconds(receiveCount: number, receiveLimit = maxReceiveLimit): number {
+  const quickReceives = Math.min(receiveLimit, maxReceiveLimit) - slowReceives;
   const capSeconds = quickBackOffSeconds * 2 ** Math.max(0, receiveCount - quickReceives);
   return Math.min(2 ** Math.max(receiveCount, 1), capSeconds, slowBackOffSeconds);
 }

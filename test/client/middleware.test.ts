@@ -102,6 +102,7 @@ describe("a large message", () => {
     bodies.failedBuckets.add(bucket.name);
     expect(await consume([aLargeRecord("a1"), aRecord("a2")], () => {})).toEqual(failures("a1"));
     expect(onProblem.mock.calls).toMatchObject([[{ cause: { code: "STORE_UNAVAILABLE" } }]]);
+    expect(send.mock.lastCall?.[0].input).toMatchObject({ Entries: [{ VisibilityTimeout: 2 }] });
   });
 
   test("is dead-lettered with its pointer if its body is missing", async () => {

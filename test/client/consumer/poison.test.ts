@@ -81,6 +81,19 @@ describe("a poison message at the head of a FIFO group", () => {
   });
 });
 
+test.for([
+  { limit: undefined, receives: 5 },
+  { limit: 1_000, receives: 5 },
+  { limit: 10, receives: 2 },
+])("hastens the retry of a store failure if a limit of $limit allows it", async (row) => {
+  broker.maxReceiveCount = row.limit;
+  const store = { ...memoryStore(), claim: () => Promise.reject(new Error("down")) };
+  broker.enqueue(["a"]);
+  await broker.connection.consume("jobs", once(failOn(""), { store, handlerTimeout: 1_000 }));
+  await advance(50_000);
+  expect(broker.receiveCounts.get("a")).toBe(row.receives);
+});
+
 describe("a delivery is not used up", () => {
   test("while the store of once is unavailable", async () => {
     limitRedeliveries(2);
