@@ -14,7 +14,6 @@ import type { BrokerSession } from "./session.ts";
 
 /** The arguments of `consume`, `subscribe` or `subscribeDurable`. */
 export interface ConsumerRequest extends ConsumerSource {
-  /** Each broker's connection applies `options.schema` before it calls this. */
   readonly handler: MessageHandler;
   readonly options: ConsumeOptions;
   open(connection: Connection, handler: MessageHandler, options: ConsumeOptions): Promise<Consumer>;

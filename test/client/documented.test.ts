@@ -61,9 +61,10 @@ test.for([
 
 test("docs/guides/client.md lists every connection method", async () => {
   const calls = new Set(
-    [...(await membersOf("api.ts", "Connection", "SpanMqConnection"))].filter(
-      (name) => name !== "id",
-    ),
+    [
+      ...(await membersOf("api.ts", "Connection", "SpanMqConnection")),
+      ...(await membersOf("worker/api.ts", "WorkerConnection")),
+    ].filter((name) => name !== "id"),
   );
   expect(documentedIn("Connection methods")).toEqual(calls);
 });
