@@ -92,6 +92,19 @@ test("a process that only consumes survives a missing queue and failed polls", a
   expect(worker.output()).toMatch(/failed and will be retried.*finished "late"/s);
 });
 
+test("the example's probe fails while polls fail, and then recovers", async () => {
+  let sqsStatus = 503;
+  const worker = startWorker(await startSqsStub(() => [sqsStatus, {}]));
+  await eventually(worker.output).toContain("waiting for orders");
+  const url = /probe at (\S+)/.exec(worker.output())?.[1] as string;
+  const probe = async () => (await fetch(url)).status;
+  await eventually(probe).toBe(503);
+  sqsStatus = 200;
+  await eventually(probe).toBe(200);
+  worker.child.kill("SIGTERM");
+  expect(await worker.exitCode).toBe(0);
+});
+
 test("5,000 concurrent sends all succeed over HTTP", async () => {
   const stub = await startSqsStub(() => [400, {}]);
   await using us = await connect({ network: "test", broker: "us", env: { ...env("us"), ...stub } });

@@ -14,6 +14,7 @@ export const dimensions = {
   producer: ["client", "direct", "plain SDK", "gateway", "bridge"],
   consumer: [
     "client",
+    "worker",
     "Lambda with the middleware",
     "Lambda without the middleware",
     "plain SDK",

@@ -1,5 +1,5 @@
 import { connectAdmin } from "../../admin/index.ts";
-import { connect, type SpanMqConnection } from "../../client/index.ts";
+import { connect, type WorkerConnection } from "../../client/index.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { connectJms, type JmsClient } from "../gateway/jms/jms-client.ts";
 import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
@@ -50,7 +50,7 @@ export async function startWorld(plan: Plan) {
     listDenials: permissions.listDenials,
     hasSentDirectly: () => hasSentDirectly,
 
-    async connect(broker: Broker, options: { clientID?: string } = {}): Promise<SpanMqConnection> {
+    async connect(broker: Broker, options: { clientID?: string } = {}): Promise<WorkerConnection> {
       const connection = await connect({
         network: "shop",
         ...locate(broker),

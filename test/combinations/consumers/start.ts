@@ -1,4 +1,4 @@
-import type { Connection, Handler } from "../../../client/index.ts";
+import type { BatchHandler, Connection, Handler } from "../../../client/index.ts";
 import { getBridgeRoleName } from "../../../core/destination/physical-name.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { buildArn } from "../../../local/template/resource-type.ts";
@@ -13,6 +13,7 @@ export type Stop = () => Promise<unknown>;
 
 const consumers: Record<Plan["consumer"], (world: World, broker: Broker) => Promise<Stop>> = {
   client: startClient,
+  worker: startWorker,
   "Lambda with the middleware": startLambda,
   "Lambda without the middleware": startLambda,
   "plain SDK": startPlainSdk,
@@ -35,6 +36,25 @@ async function startClient(world: World, broker: Broker): Promise<Stop> {
   await connection.consume(world.plan.destination, createHandler(world, connection));
   await waitUntilReady(world, connection);
   return () => connection.close();
+}
+
+/** Uses every control of a consumer, and batches unless the queue is FIFO. */
+async function startWorker(world: World, broker: Broker): Promise<Stop> {
+  const { destination, isFifo } = world.plan;
+  const connection = await world.connect(broker);
+  const handle = createHandler(world, connection);
+  const handleBatch: BatchHandler = async (messages) => {
+    const results = await Promise.allSettled(messages.map(handle));
+    return { failed: messages.filter((_, index) => results[index]?.status === "rejected") };
+  };
+  const options = { handlerTimeout: 60_000, rateLimit: { max: 2, perMs: 500 } };
+  const worker = await (isFifo
+    ? connection.consume(destination, handle, options)
+    : connection.consumeBatch(destination, handleBatch, options));
+  await worker.pause();
+  await worker.resume();
+  await waitUntilReady(world, connection);
+  return () => worker.pause().then(() => connection.close({ timeout: 60_000 }));
 }
 
 async function startSubscriber(world: World, broker: Broker, shared: boolean): Promise<Stop> {
