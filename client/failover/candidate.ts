@@ -66,7 +66,7 @@ export class Candidate {
     const pauses = new PauseDetector();
     try {
       await this.#attemptCheck().catch((error: unknown) => {
-        if (this.healthySince === undefined && !pauses.takePause()) throw error;
+        if (this.healthySince === undefined && !pauses.hasPaused) throw error;
         return this.#attemptCheck();
       });
       this.failure = undefined;

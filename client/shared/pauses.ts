@@ -30,12 +30,15 @@ export class PauseDetector {
   #tickedAt = Date.now();
   #hasPaused = false;
 
-  /** Returns whether the process has paused since the previous call. */
-  takePause(): boolean {
+  /** Whether the process has paused since the start or the last reset. */
+  get hasPaused(): boolean {
     this.#tick();
-    const hasPaused = this.#hasPaused;
+    return this.#hasPaused;
+  }
+
+  reset(): void {
+    this.#tickedAt = Date.now();
     this.#hasPaused = false;
-    return hasPaused;
   }
 
   stop(): void {

@@ -81,6 +81,8 @@ export class CopySender {
 
   /** Has S3 copy a large message's body to the standby. Returns the reason for a failure. */
   async #copyBody(standby: BrokerId, key: string): Promise<string | undefined> {
+    const { knownFailure } = this.#getBreaker(standby, "journal");
+    if (knownFailure !== undefined) return knownFailure;
     const { config } = this.#watch.latest;
     const from = { bucket: getBodyBucket(config, config.broker, sha256), key };
     const to = { bucket: getBodyBucket(config, standby, sha256), key };

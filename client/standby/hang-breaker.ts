@@ -30,14 +30,19 @@ export class HangBreaker {
     this.#disconnected = disconnected;
   }
 
+  /** Why the breaker is open, unless the service may have recovered during a pause. */
+  get knownFailure(): string | undefined {
+    return this.#hang?.pauses.hasPaused ? undefined : this.#hang?.why;
+  }
+
   /** Returns the reason for a failure. If the call opens the breaker, `probe` is repeated. */
   async call(call: Call, probe: Call): Promise<string | undefined> {
     const hang = this.#hang;
     const result = this.#attempt(call, this.#timeoutMs, probe);
     if (!hang) return result;
-    return hang.pauses.takePause()
-      ? withCallDeadline(result, waitAfterPauseMs, hang.why)
-      : hang.why;
+    if (!hang.pauses.hasPaused) return hang.why;
+    hang.pauses.reset();
+    return withCallDeadline(result, waitAfterPauseMs, hang.why);
   }
 
   async #attempt(call: Call, timeoutMs: number, probe: Call): Promise<string | undefined> {

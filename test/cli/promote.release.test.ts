@@ -1,10 +1,35 @@
+import { createServer } from "node:http";
 import { expect, test } from "vitest";
+import { listen } from "../client/stub-aws.ts";
 import { orders, sendOrders, startShop } from "../local/standby/shop.ts";
-import { runCli } from "./run-cli.ts";
+import { createDirectory, runCli } from "./run-cli.ts";
+
+/** Returns the variables of a role profile in us-east-1, where STS fails once `isDown` says so. */
+async function createRoleProfile(isDown: () => boolean): Promise<Record<string, string>> {
+  const keys = "<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey>";
+  const result = `<AssumeRoleResult><Credentials>${keys}</Credentials></AssumeRoleResult>`;
+  const sts = createServer(({ headers }, response) => {
+    if (isDown() && headers.authorization?.includes("/us-east-1/")) response.writeHead(503).end();
+    else response.end(`<AssumeRoleResponse>${result}</AssumeRoleResponse>`);
+  });
+  const config =
+    "[profile keys]\naws_access_key_id=keys\naws_secret_access_key=s\n[profile role]\n" +
+    "source_profile=keys\nrole_arn=arn:aws:iam::000000000000:role/ops\nregion=us-east-1\n";
+  return {
+    AWS_ACCESS_KEY_ID: "",
+    AWS_PROFILE: "role",
+    AWS_CONFIG_FILE: `${createDirectory({ config })}/config`,
+    AWS_ENDPOINT_URL_STS: `http://127.0.0.1:${await listen(sts)}`,
+  };
+}
 
 test("promotes and replays without the failed region or a network file", async () => {
   const { network, admin, connectTo, waitForCopies } = await startShop();
-  const env = network.environmentFor("eu-west-1");
+  let isDown = false;
+  const env = {
+    ...network.environmentFor("eu-west-1"),
+    ...(await createRoleProfile(() => isDown)),
+  };
   const run = (...args: string[]) => runCli([...args, "--network", admin.network], { env });
   const promote = (...args: string[]) => run("promote", "--from", "us", "--to", "eu", ...args);
   await sendOrders(await connectTo("us"), orders, 1, 3);
@@ -13,6 +38,7 @@ test("promotes and replays without the failed region or a network file", async (
     "Broker us seems to be running. Did you mean --planned",
   );
   network.fail("us");
+  isDown = true;
 
   const dryRun = await promote("--dry-run");
   expect(dryRun.stdout).toMatch(/queue:\/\/orders\S* +3 .*Found 3 messages of us\. Nothing/s);

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import { toTransportRecord } from "../../../aws/shared/codec.ts";
+import { createConnection } from "../../../client/connection.ts";
 import { UnprotectedError } from "../../../client/index.ts";
 import { HangBreaker } from "../../../client/standby/hang-breaker.ts";
 import { decodeIngress } from "../../../core/message/decode/decode.ts";
@@ -195,3 +196,42 @@ test("protects the next send after a copy that failed quickly", async () => {
   standby.journal = "up";
   expect(await connection.send("jobs", "m1")).toBe("id of m1");
 });
+
+test.for([
+  {
+    hanging: "S3",
+    sizes: ["large", "large", "small"],
+    results: ["60000 fails", "0 fails", "0 ok"],
+  },
+  { hanging: "region", sizes: ["small", "large"], results: ["5000 fails", "0 fails"] },
+])(
+  "large messages wait once at most for a hanging $hanging",
+  async ({ hanging, sizes, results }) => {
+    const { broker, standby } = connectProtected({ "queue://jobs": sync });
+    standby.config = {
+      ...standby.config,
+      largeMessageBrokers: standby.config.brokers.map(({ id }) => id),
+    };
+    const { bodies, config } = standby;
+    const connection = createConnection({
+      ...broker.context,
+      config,
+      bodies,
+      standby: standby.createClient(() => {}),
+    });
+    function send(size: string): Promise<string> {
+      const startedAt = Date.now();
+      const sending = connection.send("jobs", "x".repeat(size === "large" ? 2 ** 20 : 1));
+      const report = (outcome: string) => () => `${Date.now() - startedAt} ${outcome}`;
+      return settle(sending.then(report("ok"), report("fails")));
+    }
+    const working = { ...bodies };
+    bodies.copy = bodies.readWriteTime = () => new Promise<never>(() => {});
+    if (hanging === "region") standby.journal = "hanging";
+    for (const [index, size] of sizes.entries()) expect(await send(size)).toBe(results[index]);
+    Object.assign(bodies, working);
+    standby.journal = "up";
+    await advance(10_000);
+    expect(await send("large")).toBe("0 ok");
+  },
+);
