@@ -1,9 +1,10 @@
 /**
- * `spanmq/testing`: builds Lambda events for unit tests, and runs a whole network in the current
- * process. Only `startNetwork` loads the CDK and the emulators.
+ * `spanmq/testing`: has a fake connection and Lambda events for unit tests, and runs a whole
+ * network in the current process. Only `startNetwork` loads the CDK and the emulators.
  */
 import type { NetworkInput } from "../core/config/define-network.ts";
 import { assertCdkInstalled } from "./cdk-installed.ts";
+import type { FakeConnection, FakeConnectionOptions } from "./fake/api.ts";
 import type { EmbeddedNetwork, NetworkOptions } from "./network.ts";
 
 export type { TestDeadLetter } from "../client/lambda/test-broker.ts";
@@ -11,8 +12,15 @@ export type { FailOptions, RestoreOptions } from "./drill.ts";
 export type { Clients, Endpoints } from "./endpoints.ts";
 export { createQueueEvent, createTopicEvent, type TestMessage } from "./events/builders.ts";
 export { type InvocationResult, invokeHandler } from "./events/invoke.ts";
+export type { FakeDelivery, SentMessage } from "./fake/api.ts";
 export type { LocalHandler } from "./handlers/options.ts";
-export type { EmbeddedNetwork, NetworkInput, NetworkOptions };
+export type {
+  EmbeddedNetwork,
+  FakeConnection,
+  FakeConnectionOptions,
+  NetworkInput,
+  NetworkOptions,
+};
 
 /**
  * Starts every broker of a network on emulated AWS services, in account 000000000000.
@@ -31,4 +39,22 @@ export async function startNetwork(
   assertCdkInstalled();
   const network = await import("./network.ts");
   return network.startNetwork(configuration, options);
+}
+
+/**
+ * Creates a stand-in for what `connect` returns, which makes no AWS call. It validates and records
+ * sends, and `deliver` passes messages to its consumers. It does not route.
+ *
+ * @example
+ * const connection = await createFakeConnection();
+ * await startBilling(connection);
+ * await connection.deliver("queue://orders.new", { body: { id: "o-1" } });
+ * expect(connection.sent).toMatchObject([{ destination: "topic://orders.paid" }]);
+ */
+export async function createFakeConnection(
+  options: FakeConnectionOptions = {},
+): Promise<FakeConnection> {
+  // The client imports the AWS SDK, which the event builders do not need.
+  const fake = await import("./fake/connection.ts");
+  return fake.createFakeConnection(options);
 }

@@ -10,9 +10,11 @@ import {
 import { invalidArgument } from "../../client/shared/errors.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
+import { brokerId } from "../../core/ids.ts";
+import { decodeConsumed } from "../../core/message/decode/decode.ts";
 import { encodePublish, type ProducerMessage } from "../../core/message/encode/encode.ts";
 import { getMessageGroup } from "../../core/message/group.ts";
-import type { NativeAttribute, WireMessage } from "../../core/message/message.ts";
+import type { Message, NativeAttribute, WireMessage } from "../../core/message/message.ts";
 import { sha256 } from "../../infra/config/topology.ts";
 import type { PolledAttribute, PolledMessage } from "../lambda/polled-queue.ts";
 import { toSnsEvent } from "../lambda/sns-event.ts";
@@ -64,6 +66,20 @@ export function createTopicEvent(topic: string, message: TestMessage): SNSEvent 
     ...(subject !== undefined && { Subject: subject }),
   };
   return Object.assign(toSnsEvent(envelope, `${TopicArn}:test`), { [testBrokerKey]: broker });
+}
+
+/** Encodes and decodes a message, so that it has the fields that a consumer would see. */
+export function decodeTestMessage(destination: Destination, input: TestMessage): Message {
+  const wire = encodePublish(toMessage(destination, input));
+  const id = input.id ?? randomUUID();
+  const decoded = decodeConsumed(
+    { ...wire, ref: id, id, sentAt: Date.now(), receiveCount: 1 },
+    { self: brokerId("test"), hash: sha256, verify: () => "unknown-key", destination },
+  );
+  if (decoded.arrival === "message") return decoded.message;
+  throw invalidArgument(
+    `the message is unreadable: ${"why" in decoded ? decoded.why : decoded.arrival}`,
+  );
 }
 
 function toReceived(queue: Destination, input: TestMessage, index: number): PolledMessage {

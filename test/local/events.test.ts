@@ -117,21 +117,28 @@ test("explains a body without its message, and a destination of the wrong kind",
 });
 
 test("importing the builders loads no CDK, emulator or SDK", async () => {
+  expect(await listPackages("local/index.ts")).toEqual(["fastest-levenshtein", "zod"]);
+});
+
+test("the fake connection loads no CDK or emulator", async () => {
+  const packages = await listPackages("local/fake/connection.ts");
+  expect(packages).toContain("zod");
+  expect(packages.join()).not.toMatch(/cdk|constructs|fauxqs|dynalite/);
+});
+
+async function listPackages(entry: string): Promise<string[]> {
   const { metafile } = await build({
-    entryPoints: ["local/index.ts"],
+    entryPoints: [entry],
     bundle: true,
     platform: "node",
     format: "esm",
     packages: "external",
-    external: ["./local/network.ts"],
+    external: ["./local/network.ts", "./fake/connection.ts"],
     write: false,
     metafile: true,
   });
   const loaded = Object.values(metafile.outputs)
     .flatMap(({ imports }) => imports)
     .filter(({ kind, path }) => kind === "import-statement" && !path.startsWith("node:"));
-  expect([...new Set(loaded.map(({ path }) => path))].sort()).toEqual([
-    "fastest-levenshtein",
-    "zod",
-  ]);
-});
+  return [...new Set(loaded.map(({ path }) => path))].sort();
+}

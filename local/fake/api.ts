@@ -1,0 +1,52 @@
+import type { SpanMqMessage } from "../../client/consumer/message.ts";
+import type { MessageBody } from "../../client/producer/body.ts";
+import type { SendOptions } from "../../client/producer/message.ts";
+import type { ConnectOptions } from "../../client/shared/options.ts";
+import type { WorkerConnection } from "../../client/worker/api.ts";
+import type { TestMessage } from "../events/builders.ts";
+
+export interface FakeConnectionOptions
+  extends Pick<ConnectOptions, "clientID" | "onProblem" | "signal"> {
+  /** Accepts bodies of up to 100 MB, like a broker with this setting. @default false */
+  readonly largeMessages?: boolean;
+  /**
+   * Returns the body of the reply to a `request`, or `undefined` to let it time out.
+   * @default `request` rejects
+   */
+  readonly onRequest?: (
+    request: SentMessage,
+  ) => MessageBody | undefined | Promise<MessageBody | undefined>;
+}
+
+/** A connection without a broker. Its sends reach no consumer, and `browse` finds nothing. */
+export interface FakeConnection extends WorkerConnection {
+  /** Every accepted send, publish, request and reply, including repeats of a `deduplicationId`. */
+  readonly sent: readonly SentMessage[];
+  /** The arguments of each `cancelScheduled`. */
+  readonly cancelled: readonly { readonly destination: string; readonly id: string }[];
+  /** The background errors, such as those of failed handlers. They are not printed. */
+  readonly problems: readonly Error[];
+  /**
+   * Passes a message to a queue's first matching consumer, or to each subscriber of a `topic://`
+   * name. It resolves when the handlers have finished, and redelivers nothing.
+   *
+   * @throws SpanMqError `DESTINATION_NOT_FOUND` if the destination has no consumer.
+   */
+  deliver(destination: string, message: TestMessage): Promise<FakeDelivery>;
+  /** Delivers messages together. They form batches without waiting for `maxWaitMs`. */
+  deliver(destination: string, messages: readonly TestMessage[]): Promise<FakeDelivery[]>;
+}
+
+/** A sent message as a consumer would receive it. */
+export interface SentMessage extends SpanMqMessage {
+  /** The options of the send, such as `delayMs`. */
+  readonly options: SendOptions;
+}
+
+/** What would become of a message. Of several subscribers, the first that fails decides. */
+export type FakeDelivery =
+  | { readonly outcome: "acknowledged" }
+  | { readonly outcome: "postponed"; readonly delayMs: number }
+  | { readonly outcome: "retried" | "dead-lettered"; readonly error: unknown }
+  /** No handler ran, because of a pause, a selector, or an earlier failure in its FIFO group. */
+  | { readonly outcome: "skipped" };

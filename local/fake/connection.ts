@@ -1,0 +1,160 @@
+import type { Consumer, SpanMqConnection } from "../../client/api.ts";
+import { toSubscriptionKey } from "../../client/consumer/durable.ts";
+import type { Handler } from "../../client/consumer/handler.ts";
+import { parseDurableOptions, parseSharedOption } from "../../client/consumer/sharing.ts";
+import type { ConsumerOptions } from "../../client/consumer/spec.ts";
+import { serializeBody } from "../../client/producer/body.ts";
+import { checkMessageId } from "../../client/producer/cancel.ts";
+import {
+  chooseSendMethod,
+  parseDestinationOrTemporary,
+  parseDestinationOrThrow,
+} from "../../client/producer/message.ts";
+import type { TemporaryDestination } from "../../client/request/api.ts";
+import type { Inbox } from "../../client/request/inbox.ts";
+import { sendReply } from "../../client/request/reply.ts";
+import { Requester } from "../../client/request/requester.ts";
+import { guardProblemListener, invalidArgument } from "../../client/shared/errors.ts";
+import { createOptionChecker } from "../../client/shared/unknown-options.ts";
+import { withWorkers } from "../../client/worker/connection.ts";
+import { prepareBatchWorker } from "../../client/worker/handlers.ts";
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { buildTemporaryDestination, type TemporaryKind } from "../../core/destination/temporary.ts";
+import { decodeTestMessage, type TestMessage } from "../events/builders.ts";
+import type { FakeConnection, FakeConnectionOptions, FakeDelivery, SentMessage } from "./api.ts";
+import { FakeConsumers } from "./consumers.ts";
+import { RecordingSender } from "./sender.ts";
+
+/** Joins the real client's checks, requests and worker controls to a broker that does nothing. */
+export function createFakeConnection(settings: FakeConnectionOptions): FakeConnection {
+  const problems: Error[] = [];
+  const cancelled: FakeConnection["cancelled"][number][] = [];
+  const onProblem = guardProblemListener((problem) => {
+    problems.push(problem);
+    return settings.onProblem?.(problem);
+  });
+  const checkOptions = createOptionChecker(onProblem);
+  const consumers = new FakeConsumers(onProblem);
+  // These outlive the others, because a handler can still make a request while it is closing.
+  const replyConsumers = new FakeConsumers(onProblem);
+  const sender = new RecordingSender(settings, onProblem);
+  const { context, client, sent } = sender;
+  let temporaryCount = 0;
+  const replyQueue = createTemporary("temp-queue").name;
+  const requester = new Requester(
+    {
+      consume: async (queue, handler) => replyConsumers.add(parseEitherKind(queue), handler, {}),
+      async send(method, destination, body, options, getReplyTo) {
+        // Every request names its reply queue, so the inbox is never used.
+        await getReplyTo({ context, inbox: {} as Inbox });
+        const request = await sender.send(method, destination, body, options);
+        await answer(request);
+        return request.id;
+      },
+    },
+    onProblem,
+  );
+
+  async function answer(request: SentMessage): Promise<void> {
+    const { destination, replyTo = replyQueue, correlationId = request.id } = request;
+    if (!settings.onRequest)
+      throw invalidArgument(
+        `nothing answers ${destination}: pass onRequest to createFakeConnection`,
+      );
+    const body = await settings.onRequest(request);
+    if (body !== undefined) await deliver(replyConsumers, replyTo, { body, correlationId });
+  }
+
+  function addConsumer(
+    destination: Destination,
+    handler: Handler<never>,
+    options: ConsumerOptions,
+  ): Consumer {
+    checkOptions("consumer", options);
+    return consumers.add(destination, handler, options);
+  }
+
+  function createTemporary(kind: TemporaryKind): TemporaryDestination {
+    temporaryCount += 1;
+    const owner = { broker: context.config.broker, connection: context.id };
+    const destination = buildTemporaryDestination(kind, owner, temporaryCount);
+    const remove = (): Promise<void> => consumers.removeAll(destination);
+    return { name: toDestinationKey(destination), delete: remove, [Symbol.asyncDispose]: remove };
+  }
+
+  async function close(): Promise<void> {
+    await consumers.close();
+    requester.close();
+    await client.close();
+  }
+
+  const base: SpanMqConnection = {
+    id: context.id,
+    send: async (queue, body, options) => (await sender.send("send", queue, body, options)).id,
+    publish: async (topic, body, options) =>
+      (await sender.send("publish", topic, body, options)).id,
+    reply: (request, body, options) => sendReply(base, request, body, options ?? {}),
+    async request(destination, body, options) {
+      const replyTo = options?.replyTo ?? replyQueue;
+      return requester.request(destination, serializeBody(body), { ...options, replyTo });
+    },
+    async cancelScheduled(destination, id) {
+      parseEitherKind(destination);
+      checkMessageId(id);
+      cancelled.push({ destination, id });
+    },
+    createTemporaryQueue: async () => createTemporary("temp-queue"),
+    createTemporaryTopic: async () => createTemporary("temp-topic"),
+    async browse(queue) {
+      parseDestinationOrThrow(queue, "queue");
+      return [];
+    },
+    async consume(queue, handler, options = {}) {
+      return addConsumer(parseDestinationOrTemporary(queue, "queue"), handler, options);
+    },
+    async subscribe(topic, handler, options = {}) {
+      const destination = parseDestinationOrTemporary(topic, "topic");
+      parseSharedOption(context, destination, options);
+      return addConsumer(destination, handler, options);
+    },
+    async subscribeDurable(topic, name, handler, options = {}) {
+      parseDurableOptions(context, name, options);
+      return addConsumer(parseDestinationOrThrow(topic, "topic"), handler, options);
+    },
+    unsubscribe: async (name) => void toSubscriptionKey(context.clientID, name),
+    ready: client.ready,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  const connection = withWorkers(base, onProblem, settings.signal);
+  return {
+    ...connection,
+    async consumeBatch(queue, handler, options) {
+      // Checks the application's own `maxWaitMs`.
+      prepareBatchWorker(queue, handler, options ?? {});
+      return connection.consumeBatch(queue, handler, { ...options, maxWaitMs: 0 });
+    },
+    deliver: deliver.bind(undefined, consumers) as FakeConnection["deliver"],
+    sent,
+    cancelled,
+    problems,
+  };
+}
+
+async function deliver(
+  consumers: FakeConsumers,
+  name: string,
+  input: TestMessage | readonly TestMessage[],
+): Promise<FakeDelivery | FakeDelivery[] | undefined> {
+  const destination = parseEitherKind(name);
+  const arrivals = [input].flat().map((each) => ({
+    message: decodeTestMessage(destination, each),
+    deliveryCount: each.deliveryCount ?? 1,
+  }));
+  const results = await consumers.deliver(destination, arrivals);
+  return Array.isArray(input) ? results : results[0];
+}
+
+function parseEitherKind(name: string): Destination {
+  return parseDestinationOrTemporary(name, chooseSendMethod(name) === "send" ? "queue" : "topic");
+}

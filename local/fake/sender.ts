@@ -1,0 +1,76 @@
+import { randomUUID } from "node:crypto";
+import type { SpanMqConnection } from "../../client/api.ts";
+import { createConnectionParts } from "../../client/connection.ts";
+import { toReceivedMessage } from "../../client/consumer/message.ts";
+import { type MessageBody, serializeBody } from "../../client/producer/body.ts";
+import { parseDestinationOrTemporary, type SendOptions } from "../../client/producer/message.ts";
+import { type ConnectionContext, createConnectionId } from "../../client/shared/context.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { OfflineBroker } from "../events/broker.ts";
+import { decodeTestMessage } from "../events/builders.ts";
+import type { FakeConnectionOptions, SentMessage } from "./api.ts";
+
+type Entries = readonly { readonly Id: string }[];
+
+interface SendCommand {
+  readonly input: { readonly Entries?: Entries; readonly PublishBatchRequestEntries?: Entries };
+}
+
+/** Records the sends that the real client accepts. Its SDK clients are replaced, so none leaves. */
+export class RecordingSender {
+  readonly sent: SentMessage[] = [];
+  readonly context: ConnectionContext;
+  /** Only its sending half works. */
+  readonly client: Pick<SpanMqConnection, "send" | "publish" | "ready" | "close">;
+  readonly #declared = { queues: [] as string[], topics: [] as string[] };
+
+  constructor(
+    { clientID, largeMessages }: FakeConnectionOptions,
+    onProblem: (problem: Error) => void,
+  ) {
+    const offline = new OfflineBroker().openContext(onProblem);
+    const largeMessageBrokers = largeMessages ? [offline.config.broker] : [];
+    const sinks: object = {
+      sendSqs: { send: accept },
+      sns: { send: accept },
+      bodies: { write: async () => {} },
+    };
+    this.context = {
+      ...offline,
+      ...sinks,
+      id: createConnectionId(),
+      clientID,
+      config: { ...offline.config, ...this.#declared, largeMessageBrokers },
+      requireFeature: () => {},
+      getTopicEncoding: async () => "base64",
+    };
+    this.client = createConnectionParts(this.context).connection;
+  }
+
+  async send(
+    method: "send" | "publish",
+    name: string,
+    given: MessageBody,
+    options: SendOptions | undefined,
+  ): Promise<SentMessage> {
+    const destination = parseDestinationOrTemporary(name, method === "send" ? "queue" : "topic");
+    // The client refuses an undeclared FIFO destination, and a fake has no network file.
+    for (const part of splitComposite(destination)) {
+      const names = part.kind === "topic" ? this.#declared.topics : this.#declared.queues;
+      if (!names.includes(part.name)) names.push(part.name);
+    }
+    const body = serializeBody(given);
+    const message = decodeTestMessage(destination, { ...options, body });
+    const recorded = { options: { ...options } };
+    const id = await this.client[method](name, body, options);
+    const sent = Object.assign(toReceivedMessage({ ...message, id }, 1), recorded);
+    this.sent.push(sent);
+    return sent;
+  }
+}
+
+async function accept({ input }: SendCommand): Promise<object> {
+  const entries = input.Entries ?? input.PublishBatchRequestEntries;
+  if (!entries) return { MessageId: randomUUID() };
+  return { Successful: entries.map(({ Id }) => ({ Id, MessageId: randomUUID() })) };
+}
