@@ -132,7 +132,7 @@ async function receive({ context, closed }: Batch, { delivery }: Admitted): Prom
   return withSignal(toReceivedMessage(message, delivery.record.receiveCount), closed);
 }
 
-/** Applies the deadline and `once`. A late result may be incomplete, so `once` must not record it. */
+/** Applies `once`. A download or a claim can outlast the deadline, and no handler starts then. */
 function guardHandler<Input extends WorkerMessage | WorkerMessage[]>(
   batch: Batch,
   handler: (input: Input) => unknown,
@@ -142,7 +142,6 @@ function guardHandler<Input extends WorkerMessage | WorkerMessage[]>(
   async function runInTime(input: Input): Promise<unknown> {
     closed.signal.throwIfAborted();
     const result = await handler(input);
-    closed.signal.throwIfAborted();
     if (onceOptions || isOnceResult(result)) batch.hasRecordedIds = true;
     return result;
   }

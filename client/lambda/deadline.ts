@@ -1,9 +1,9 @@
 import type { Context } from "aws-lambda";
 import { SpanMqError } from "../shared/errors.ts";
+import { maxTimerMs } from "../shared/validation.ts";
 import { withDeadline } from "../shared/waiting.ts";
 
 const defaultMarginMs = 500;
-const maxTimerMs = 2 ** 31 - 1;
 
 export interface DeadlineOptions {
   /**
