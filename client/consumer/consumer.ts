@@ -1,5 +1,6 @@
 import pLimit from "p-limit";
 import { sha256 } from "../../aws/crypto/keys.ts";
+import { readRedrivePolicy } from "../../aws/sqs/receive-limit.ts";
 import { destinationRows } from "../../core/broker/state/rows.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
 import { isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
@@ -147,7 +148,7 @@ export function startConsumer(
       if (outcome === "acknowledge") noteFinished(record, message);
       return outcome;
     };
-    return deliverWithPolicy(delivery, handle, source.url);
+    return deliverWithPolicy(delivery, handle, () => readRedrivePolicy(sqs, source.url));
   }
 
   function noteFinished(record: TransportRecord, message: Message): void {

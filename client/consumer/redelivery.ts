@@ -1,5 +1,4 @@
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
-import { readReceiveLimit } from "../../aws/sqs/receive-limit.ts";
 import { findVisibilitySeconds, getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { getBackOffSeconds, maxReceiveLimit } from "../../core/delivery/back-off.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
@@ -28,6 +27,8 @@ export interface Delivery {
   readonly message: Message;
 }
 
+type RedrivePolicyReader = () => Promise<{ readonly maxReceiveCount: number } | undefined>;
+
 /** A message that entered its SQS queue this long after its send may come from a dead consumer. */
 const rerouteThresholdMs = 60_000;
 const maxStoreRetrySeconds = 60;
@@ -44,7 +45,7 @@ const maxStoreRetrySeconds = 60;
 export async function deliverWithPolicy(
   delivery: Delivery,
   handle: (deliveryCount: number) => Promise<Outcome>,
-  queueUrl?: string,
+  readRedrivePolicy?: RedrivePolicyReader,
 ): Promise<Outcome> {
   const { context, record, message } = delivery;
   const policies = context.config.destinationPolicies ?? [];
@@ -54,7 +55,7 @@ export async function deliverWithPolicy(
       if (isUnrecoverable(cause, message.id)) return deadLetterUnrecoverable(delivery, cause);
       if (isStoreFailure(cause)) context.onProblem(cause);
       else reportRedelivery(delivery, cause);
-      return (await findStoreRetry(delivery, cause, queueUrl)) ?? "retry";
+      return (await findStoreRetry(record, cause, readRedrivePolicy)) ?? "retry";
     });
   }
 
@@ -89,13 +90,13 @@ export async function deliverWithPolicy(
  * queue may have too few receives for that. Never rejects.
  */
 export async function findStoreRetry(
-  { context, record }: Delivery,
+  record: TransportRecord,
   cause: unknown,
-  queueUrl: string | undefined,
+  readRedrivePolicy: RedrivePolicyReader | undefined,
 ): Promise<Outcome | undefined> {
-  if (queueUrl === undefined || !isStoreFailure(cause)) return undefined;
-  const limit = await readReceiveLimit(context.sqs, queueUrl).catch(() => 0);
-  if (limit !== undefined && limit < maxReceiveLimit) return undefined;
+  if (!readRedrivePolicy || !isStoreFailure(cause)) return undefined;
+  const policy = await readRedrivePolicy().catch(() => ({ maxReceiveCount: 0 }));
+  if (policy && policy.maxReceiveCount < maxReceiveLimit) return undefined;
   return { later: 1_000 * getBackOffSeconds(record.receiveCount) };
 }
 

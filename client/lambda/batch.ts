@@ -1,4 +1,3 @@
-import { parseQueueArn } from "../../aws/shared/addresses.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import type { Message } from "../../core/message/message.ts";
@@ -156,7 +155,9 @@ async function applyVerdict(
     const { redeliveryPolicy } = resolvePolicy(policies, message.destination);
     // An SNS event has no receipt, and Lambda decides when to retry it.
     if (!record.receipt) return "retry";
-    const storeRetry = await findStoreRetry(delivery, cause, parseQueueArn(record.sourceArn).url);
+    const storeRetry = await findStoreRetry(transport, cause, () =>
+      queues.readRedrivePolicy(record.sourceArn),
+    );
     if (storeRetry || !redeliveryPolicy) return storeRetry ?? "retry";
     return { later: getRedeliveryDelayMs(redeliveryPolicy, transport.receiveCount, Math.random()) };
   }
