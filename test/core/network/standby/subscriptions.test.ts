@@ -651,6 +651,19 @@ describe.each([prices, ticks])("copies of %s that arrive after a promotion", (to
     expect(subscriber.bodies()).toEqual(bodies("m", 5));
   });
 
+  it("include those of a broker that reaches the standby only through the primary", async () => {
+    const { topics, destinationPolicies } = network().brokers.us ?? {};
+    const brokers = { us: { topics, destinationPolicies }, eu: { topics }, ap: { topics } };
+    const net = await start(networkOf("ap <-> us, us <-> eu", { networkTTL: 2 }, { brokers }));
+    await net.visit("us", topic);
+    net.lose();
+    await net.promote("us", "eu");
+    await net.publish(["m"], topic, "ap");
+    expect(await net.visit("eu", topic)).toEqual(["m"]);
+    await net.restore();
+    expect(await net.visit("eu", topic)).toEqual([]);
+  });
+
   it("are skipped if a subscriber at the primary has consumed them", async () => {
     const { net, send, subscriber } = await promoteStalled("sync");
     net.resume("us");
