@@ -26,6 +26,7 @@ import { createClose } from "./shared/closing.ts";
 import type { ConnectionContext } from "./shared/context.ts";
 import { closedError } from "./shared/errors.ts";
 import { type Linger, startLinger } from "./shared/linger.ts";
+import { createTypoChecker } from "./shared/mistyped-destinations.ts";
 import type { ConsumeOptions, SubscribeOptions } from "./shared/options.ts";
 import { createDestinationChecker } from "./shared/suspicious-destinations.ts";
 import { TaskSet } from "./shared/tasks.ts";
@@ -83,6 +84,7 @@ export function createConnectionParts(
   );
   const pendingCalls = new TaskSet();
   const checkOptions = createOptionChecker(context.onProblem);
+  const checkTypos = createTypoChecker(context.config, context.onProblem, "consumer");
   const checkDestination = createDestinationChecker(context.onProblem);
   let haveHandlersFinished = false;
 
@@ -140,6 +142,7 @@ export function createConnectionParts(
     shared?: DurableKey,
   ): Promise<Consumer> {
     const handler = prepareHandler(typedHandler);
+    checkTypos(destination);
     return isTemporary(destination)
       ? temporaries.addConsumer(destination, handler, options)
       : consumers.add(destination, handler, options, shared);
@@ -206,6 +209,7 @@ export function createConnectionParts(
       const handler = prepareHandler(typedHandler);
       const durable = parseDurableOptions(context, subscriptionName, options ?? {});
       const destination = await resolveDurableTopic(context, durable, topic);
+      checkTypos(destination);
       checkOpen();
       return consumers.add(destination, handler, options ?? {}, durable);
     },

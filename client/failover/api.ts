@@ -22,7 +22,11 @@ export interface FailoverOptions extends Omit<ConnectOptions, "broker"> {
    * @default the setting of the first healthy broker, unless either of those options is false
    */
   readonly rebalanceClusterClients?: boolean;
-  /** How long a preferred broker must stay healthy before a failback. @default 60000 */
+  /**
+   * How long a preferred broker must stay healthy before a failback. It doubles after each failback
+   * that fails, up to 30 minutes.
+   * @default 60000
+   */
   readonly failbackDelayMs?: number;
   /** The time between health checks. @default 30000 */
   readonly healthCheckIntervalMs?: number;

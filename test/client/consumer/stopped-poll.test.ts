@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { QueueReader } from "../../../bridge/providers/aws/reader.ts";
+import { createConnection } from "../../../client/connection.ts";
 import { sleep } from "../../../client/shared/waiting.ts";
 import { serverError, settle } from "../failover/fake-regions.ts";
 import { advance, type FakeBroker, useFakeClock } from "../fake-broker.ts";
@@ -71,6 +72,20 @@ test("closing the connection aborts the inbox's idle poll", async () => {
   await advance(35_000);
   await settle(broker.connection.close());
   expect(broker.abortCount).toBe(1);
+});
+
+test("an idle consumer that has closed hides no message from the next one", async () => {
+  const broker = new PersistentPolls();
+  const connection = createConnection({ ...broker.context, disconnected: broker.shutdown.signal });
+  const first = await connection.consume("jobs", () => {});
+  await advance(35_000);
+  await first.close();
+  broker.enqueue(["next"]);
+  await advance(500);
+  const received: string[] = [];
+  await connection.consume("jobs", ({ text }) => received.push(text));
+  await advance(500);
+  expect(received).toEqual(["next"]);
 });
 
 async function readUntil(reader: QueueReader, time: number): Promise<void> {

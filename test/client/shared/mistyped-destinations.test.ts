@@ -40,3 +40,18 @@ test.for<["send" | "publish", string, string[]]>([
     })),
   );
 });
+
+test.for<["consume" | "subscribe", string, string[]]>([
+  ["consume", "upload", ["queue://uploads"]],
+  ["consume", "orders.paid", ["topic://orders.paid: call subscribe()"]],
+  ["subscribe", "orders.payed", ["topic://orders.paid"]],
+  ["consume", "uploads", []],
+  ["subscribe", "orders.*", []],
+])("%s of %s proceeds, and suggests %j", async ([method, name, suggestions]) => {
+  const { connection, context, problems } = new FakeBroker();
+  Object.assign(context.config, { queues: ["uploads"], topics: ["orders.paid"] });
+  await settle(connection[method](name, () => {}));
+  expect(problems.map(({ message }) => message)).toEqual(
+    suggestions.map((text) => expect.stringContaining(`but it declares ${text}`)),
+  );
+});
