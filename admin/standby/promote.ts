@@ -41,11 +41,14 @@ export async function promote(
       sinceFor: toDestinationKey(parseName(request.sinceFor)),
     }),
   } as const;
-  const recovered = await runJob(standby, job, request).finally(async () => {
-    if (request.dryRun || request.signal?.aborted) return;
+  let recovered: RecoveryResult;
+  try {
+    recovered = await runJob(standby, job, request);
+  } finally {
     // The primary is often unreachable. The standby keeps telling it in any case.
-    await withTimeout(notifyPrimary(network, request), network.timeoutMs, from).catch(() => {});
-  });
+    if (!request.dryRun && !request.signal?.aborted)
+      await withTimeout(notifyPrimary(network, request), network.timeoutMs, from).catch(() => {});
+  }
   const advised = request.dryRun ? await adviseSince(standby, job, recovered) : recovered;
   const result = addSubscriptions(advised, listUnrecoverable(standby, from));
   // The promotion has succeeded, even if this reading fails.
