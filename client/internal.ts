@@ -10,7 +10,7 @@ export { removeDurable, toDurableKey, toSubscriptionKey } from "./consumer/durab
 export { type FlowControl, flowControlOption } from "./consumer/flow-control.ts";
 export { InFlightMessage } from "./consumer/in-flight.ts";
 export { getDecodedMessage, type ReceivedMessage, toReceivedMessage } from "./consumer/message.ts";
-export type { Outcome } from "./consumer/poll.ts";
+export type { Outcome } from "./consumer/outcome.ts";
 export { waitUntilReady } from "./consumer/ready.ts";
 export { createReceiver } from "./consumer/receiver.ts";
 export { type Delivery, deadLetterUnrecoverable } from "./consumer/redelivery.ts";

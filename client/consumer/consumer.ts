@@ -31,8 +31,8 @@ import { type FlowControlled, flowControlOption } from "./flow-control.ts";
 import type { MessageHandler } from "./handler.ts";
 import type { InFlightMessage } from "./in-flight.ts";
 import { type SpanMqMessage, toReceivedMessage } from "./message.ts";
-import { toOutcome } from "./outcome.ts";
-import { type Outcome, pollQueue } from "./poll.ts";
+import { type Outcome, toOutcome } from "./outcome.ts";
+import { pollQueue } from "./poll.ts";
 import {
   type Delivery,
   deliverWithPolicy,

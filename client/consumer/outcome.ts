@@ -1,7 +1,9 @@
 import { inspect } from "node:util";
 import { SpanMqError } from "../shared/errors.ts";
-import type { Outcome } from "./poll.ts";
 import { isInvalidMessage } from "./unrecoverable.ts";
+
+/** `retry` redelivers after the visibility timeout, and `later` after that many milliseconds. */
+export type Outcome = "acknowledge" | "retry" | { readonly later: number };
 
 /** What a batch handler decided for one message. `error` counts as if its own handler threw it. */
 export type Verdict = Exclude<Outcome, "retry"> | { readonly error: unknown };

@@ -8,15 +8,13 @@ import { onAbort } from "../shared/waiting.ts";
 import type { WorkerControl } from "../worker/control.ts";
 import type { Capacity } from "./flow-control.ts";
 import { InFlightMessage, type InFlightOptions } from "./in-flight.ts";
+import type { Outcome } from "./outcome.ts";
 import { chooseReceiveSize, type QueueLoad } from "./receive-size.ts";
 import { createReceiver, type ReceiverOptions } from "./receiver.ts";
 import { createSourceQueue } from "./source-queue.ts";
 
 /** Bounds the messages that a consumer holds beyond the capacity of its flow control. */
 const maxUncountedFollowers = 100;
-
-/** `retry` redelivers after the visibility timeout, and `later` after that many milliseconds. */
-export type Outcome = "acknowledge" | "retry" | { readonly later: number };
 
 /** The part of p-limit that is used here. It is bundled, so published types cannot import it. */
 type LimitFunction = <T>(task: () => Promise<T>) => Promise<T>;

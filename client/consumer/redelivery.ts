@@ -16,8 +16,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { isStoreFailure, SpanMqError } from "../shared/errors.ts";
 import { getDeliveryCounter } from "./delivery-counter.ts";
 import { reportExhausted } from "./expired.ts";
-import { BatchFailure, describeHandlerError } from "./outcome.ts";
-import type { Outcome } from "./poll.ts";
+import { BatchFailure, describeHandlerError, type Outcome } from "./outcome.ts";
 import { isUnrecoverable } from "./unrecoverable.ts";
 
 export interface Delivery {

@@ -5,8 +5,7 @@ import { deadLetterExpired } from "./consumer.ts";
 import type { FlowControl } from "./flow-control.ts";
 import type { MessageHandler } from "./handler.ts";
 import { toReceivedMessage } from "./message.ts";
-import { toOutcome } from "./outcome.ts";
-import type { Outcome } from "./poll.ts";
+import { type Outcome, toOutcome } from "./outcome.ts";
 import { type Delivery, deliverWithPolicy } from "./redelivery.ts";
 import { defaultVisibilitySeconds } from "./source-queue.ts";
 

@@ -10,8 +10,7 @@ import { isExpired } from "../../core/routing/expiry.ts";
 import { type ConsumedStay, inSubscription } from "../../core/standby/client/receipts.ts";
 import { deadLetterExpired } from "../consumer/consumer.ts";
 import { returnToDemoted } from "../consumer/expired.ts";
-import { BatchFailure, unwrapVerdict, type Verdict } from "../consumer/outcome.ts";
-import type { Outcome } from "../consumer/poll.ts";
+import { BatchFailure, type Outcome, unwrapVerdict, type Verdict } from "../consumer/outcome.ts";
 import {
   type Delivery,
   deadLetterFailed,
