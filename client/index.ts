@@ -19,6 +19,7 @@ export {
   type SpanMqMiddleware,
   type SpanMqMiddlewareOptions,
   spanmqMiddleware,
+  type WorkerMiddleware,
   workerMiddleware,
 } from "./lambda/middleware.ts";
 export { type OnceInLambdaOptions, onceInLambda } from "./once/lambda.ts";

@@ -8,6 +8,7 @@ import {
   type StandardSchema,
   type WorkerMessageFor,
 } from "../consumer/schema.ts";
+import type { WorkerMessage } from "../consumer/signal.ts";
 import { type OnceOptions, once } from "../once/once.ts";
 import { isDynamoStore, memoryStore } from "../once/stores.ts";
 import { openContext } from "../open-context.ts";
@@ -54,14 +55,18 @@ interface MiddyRequest<Event> {
   readonly error: Error | null | undefined;
 }
 
-export interface SpanMqMiddleware<
-  Message extends SpanMqMessage = SpanMqMessage,
-  Event = SpanMqEvent<Message>,
-> {
+interface MiddyHooks<Event> {
   before(request: MiddyRequest<Event>): Promise<void>;
   after(request: MiddyRequest<Event>): Promise<void>;
   onError(request: MiddyRequest<Event>): Promise<void>;
 }
+
+export interface SpanMqMiddleware<Message extends SpanMqMessage = SpanMqMessage>
+  extends MiddyHooks<SpanMqEvent<Message>> {}
+
+/** What `workerMiddleware` returns. */
+export interface WorkerMiddleware<Message extends SpanMqMessage = WorkerMessage>
+  extends MiddyHooks<WorkerEvent<Message>> {}
 
 interface Invocation extends Batch {
   readonly getRemainingMs: () => number;
@@ -110,7 +115,7 @@ export function spanmqMiddleware<Schema extends StandardSchema | undefined = und
  */
 export function workerMiddleware<Schema extends StandardSchema | undefined = undefined>(
   options: Partial<SpanMqMiddlewareOptions<Schema>> = {},
-): SpanMqMiddleware<WorkerMessageFor<Schema>, WorkerEvent<WorkerMessageFor<Schema>>> {
+): WorkerMiddleware<WorkerMessageFor<Schema>> {
   requireOptions("spanmqMiddleware", options);
   // Reports invalid options when the function starts, rather than on each message.
   if (options.once) once(() => {}, options.once);
