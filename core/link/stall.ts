@@ -15,8 +15,8 @@ const recoveryMs = 60_000;
 const slowRecoveryMs = 300_000;
 /** A longer gap between replies means that a probe was missed, and the recovery starts again. */
 const maxReplyGapMs = 90_000;
-/** After the next tick's probe, and within `maxReplyGapMs`. */
-export const recoveryProbeDelaySeconds = 75;
+/** Just after the next tick's probe, so that a link resumes within two minutes of a repair. */
+export const recoveryProbeDelaySeconds = 62;
 const maxPromptReplyMs = 30_000;
 /** Allows for timer jitter, and for the difference between SQS's clock and this broker's. */
 const toleranceMs = 5_000;

@@ -106,14 +106,18 @@ export async function handleProbeSuccess(
   const { stateStore, depths } = ports;
   const { link, answeredAt } = record;
   const undeliveredQueue = { to: "undelivered", link } as const;
-  // A stopped link is still probed, but its undelivered messages must wait until it starts.
-  if (!mustHoldParkedMessages(record, connector) && (await depths.visible(undeliveredQueue)) > 0)
-    await startDrain(ports, undeliveredQueue, untrackedDrainOptions, now);
   const closing = lanes.filter((lane) => {
     if (!lane.fifo && isPeerStalled(record)) return false;
     const isListedAsOpen = listOpenBreakers(broker, lane).includes(link);
     return closesBreaker(getBreaker(record, lane), answeredAt, isListedAsOpen);
   });
+  // A stopped link is still probed, but its undelivered messages must wait until it starts.
+  if (!mustHoldParkedMessages(record, connector)) {
+    // The count may not show the messages that were parked just before the breaker closes.
+    const isRecovering = closing.some(({ fifo }) => !fifo);
+    if (isRecovering || (await depths.visible(undeliveredQueue)) > 0)
+      await startDrain(ports, undeliveredQueue, untrackedDrainOptions, now);
+  }
   for (const lane of closing) await publishBreakerState(stateStore, link, lane, false);
   await requestRedrive(ports, connector, record, now);
   if (closing.length > 0) await checkHeldQueues(ports, link, closing);

@@ -151,6 +151,20 @@ describe("when a peer's functions stop and its queues still accept messages", ()
     expect(owner.bodies()).toEqual(["reply"]);
   });
 
+  test("a waiting reply leaves with the recovery, although SQS does not count it yet", async () => {
+    const net = await createNetwork();
+    const owner = net.connect("b");
+    const replyQueue = await owner.createTemporary();
+    await net.run(second);
+    await stallB(net);
+    net.broker("a").ports.depths.visible = async () => 0;
+    net.send("a", replyQueue, ["reply"]);
+    await net.run(second);
+    net.resume("b");
+    await net.run(64 * second);
+    expect(owner.bodies()).toEqual(["reply"]);
+  });
+
   test("the link can be removed once the peer is back", async () => {
     const net = await createNetwork("a -> b");
     await stallB(net);
