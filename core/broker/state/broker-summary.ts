@@ -70,6 +70,7 @@ class SummarisedRecord {
   #known: KnownRecord | undefined;
   /** The row revision of a withdrawal that this process has already waited for. */
   #awaitedRevision: number | undefined;
+  #isSummaryFailing = false;
   #failedLoads: { count: number; retryAt: number; error: unknown } | undefined;
 
   constructor(store: StateStore, hash: Hash, now: () => number, sleep: Sleep) {
@@ -82,8 +83,7 @@ class SummarisedRecord {
   async read(): Promise<Stored<BrokerRecord> | undefined> {
     const known = this.#known;
     if (known?.content) {
-      // The summary only saves capacity, so its failure must not hide a readable record.
-      const summary = await this.#readSummary().catch(() => undefined);
+      const summary = await this.#tryReadSummary();
       if (summary?.content?.digest === known.content.digest && this.#now() < summary.expiresAt) {
         const { config, keys, peerKeys } = known.record;
         const value = { config, keys, peerKeys, ...summary.content.fields };
@@ -93,6 +93,20 @@ class SummarisedRecord {
     const stored = await (known?.content ? this.#loadWithBackOff() : brokerRow(this.#store).read());
     if (stored) this.#remember(stored.value, stored.revision);
     return stored;
+  }
+
+  /** The summary only saves capacity, so its failure must not hide a readable record. */
+  async #tryReadSummary(): Promise<BrokerSummary | undefined> {
+    try {
+      const summary = await this.#readSummary();
+      // The table has recovered, so the record is worth another try at once.
+      if (this.#isSummaryFailing) this.#failedLoads = undefined;
+      this.#isSummaryFailing = false;
+      return summary;
+    } catch {
+      this.#isSummaryFailing = true;
+      return undefined;
+    }
   }
 
   async #readSummary(): Promise<BrokerSummary | undefined> {

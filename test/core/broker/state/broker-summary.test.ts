@@ -155,6 +155,20 @@ test("a reader loads the record while only the summary fails", async () => {
   expect(await readBrokerRecord(reader)).toMatchObject({ closing: 1 });
 });
 
+test("a reader resumes as soon as the table does, although the summary has expired", async () => {
+  const { open, clock } = await deploy();
+  let isDown = false;
+  const reader = open(() => isDown && Promise.reject(new Error("down")));
+  await readBrokerRecord(reader);
+  isDown = true;
+  for (let minute = 0; minute < 10; minute += 1) {
+    clock.now += 60_000;
+    await expect(readBrokerRecord(reader)).rejects.toThrow("down");
+  }
+  isDown = false;
+  expect(await readBrokerRecord(reader)).toMatchObject({ config: large });
+});
+
 test("a reader waits only once for a writer that crashed", async () => {
   const { open, checkRead } = await deploy();
   const writer = open((call) => call === "write broker" && Promise.reject(new Error("crash")));
