@@ -11,10 +11,21 @@ interface Project {
   readonly maxConcurrency?: number;
 }
 
+interface Files {
+  readonly include: string[];
+  readonly exclude?: string[];
+}
+
+const longFiles = "test/**/*.{slow,extended,release}.test.ts";
+const releaseFiles = "test/**/*.release.test.ts";
+
+/** The only quick test that starts a local network. It needs its own process for the IAM check. */
+const networkTest = "test/local/link-and-bridge.test.ts";
+
 /** Every test in these folders runs whole networks or the compiler, and needs no suffix to say so. */
 const integrationFolders = ["core/network", "combinations", "compat", "guarantees", "outages"];
 
-/** One project per folder of `test/`. */
+/** One project per folder of `test/`, for all but its quick tests. */
 const projects: Readonly<Record<string, Project>> = {
   core: { timeoutMs: 120_000, isolate: false },
   aws: { timeoutMs: 60_000, isolate: false },
@@ -52,6 +63,8 @@ export default defineConfig(({ mode }) => ({
   test: {
     maxWorkers: workersByMode[mode] ?? 2,
     ...(["slow", "release"].includes(mode) && { sequence: { sequencer: LongestFirstSequencer } }),
+    // No title matches, so every test is loaded and then counted as skipped.
+    ...(mode === "deferred" && { testNamePattern: "^$" }),
     taskTitleValueFormatTruncate: 200,
     reporters: ["default", new ClosingLineReporter()],
     coverage: {
@@ -70,11 +83,39 @@ export default defineConfig(({ mode }) => ({
 }));
 
 function listProjects(mode: string): TestProjectConfiguration[] {
-  if (mode === "brokers") return [configureBrokers(mode)];
-  const configured = Object.entries(projects).map(([name, project]) =>
+  const byFolder = Object.entries(projects).map(([name, project]) =>
     configure(name, project, mode),
   );
-  return mode === "release" ? [...configured, configureBrokers(mode)] : configured;
+  switch (mode) {
+    case "brokers":
+      return [configureBrokers({ include: [toGlob("brokers", "*")], exclude: [releaseFiles] })];
+    case "release":
+      return [...byFolder, configureBrokers(selectFiles("brokers", mode))];
+    case "deferred":
+      return [configureShared("deferred", { include: [releaseFiles] })];
+    case "integration":
+    case "slow":
+      return byFolder;
+    default:
+      return [...byFolder, configureShared("quick", selectQuickFiles())];
+  }
+}
+
+/** Loading modules would take longer than these files do, so each worker loads them only once. */
+function configureShared(name: string, files: Files): TestProjectConfiguration {
+  return {
+    extends: true,
+    test: {
+      name,
+      ...files,
+      experimental: { viteModuleRunner: false, nodeLoader: false },
+      setupFiles: ["test/support/seed-properties.ts", "test/support/restore-globals.ts"],
+      isolate: false,
+      maxConcurrency: 30,
+      testTimeout: 240_000,
+      hookTimeout: 240_000,
+    },
+  };
 }
 
 function configure(name: string, project: Project, mode: string): TestProjectConfiguration {
@@ -100,42 +141,52 @@ function configure(name: string, project: Project, mode: string): TestProjectCon
   };
 }
 
+function selectQuickFiles(): Files {
+  const otherFolders = [...integrationFolders, "brokers"].map((folder) => toGlob(folder, "*"));
+  return {
+    include: ["test/**/*.test.ts"],
+    exclude: [longFiles, "test/**/*.integration.test.ts", ...otherFolders, networkTest],
+  };
+}
+
 /**
  * A file's suffix selects the command that runs it. An `extended` file is a slow file that
  * `test:release` runs again, with the tests that `runsReleaseTests` guards.
  */
-function selectFiles(name: string, mode: string): { include: string[]; exclude?: string[] } {
-  const toGlob = (files: string, folder = name): string => `test/${folder}/**/${files}.test.ts`;
-  const longFiles = toGlob("*.{slow,extended,release}");
+function selectFiles(name: string, mode: string): Files {
+  const quick = name === "local" ? [networkTest] : [];
   const folders = integrationFolders.filter((folder) => folder.split("/")[0] === name);
-  const integrationFiles = [
-    toGlob("*.integration"),
-    ...folders.map((folder) => toGlob("*", folder)),
+  const integration = [
+    toGlob(name, "*.integration"),
+    ...folders.map((folder) => toGlob(folder, "*")),
   ];
   switch (mode) {
     case "fast":
-      return { include: [toGlob("*")], exclude: [longFiles, ...integrationFiles] };
+      return { include: quick };
     case "integration":
-      return { include: integrationFiles, exclude: [longFiles] };
+      return { include: integration, exclude: [longFiles] };
     case "coverage":
-    case "brokers":
-      return { include: [toGlob("*")], exclude: [longFiles] };
+      return { include: [...quick, ...integration], exclude: [longFiles] };
     case "slow":
-      return { include: [toGlob("*.{slow,extended}")] };
+      return { include: [toGlob(name, "*.{slow,extended}")] };
     case "release":
-      return { include: [toGlob("*.{release,extended}")] };
+      return { include: [toGlob(name, "*.{release,extended}")] };
     default:
-      return { include: [toGlob("*")] };
+      return { include: [...quick, ...integration, toGlob(name, "*.{slow,extended,release}")] };
   }
 }
 
+function toGlob(folder: string, files: string): string {
+  return `test/${folder}/**/${files}.test.ts`;
+}
+
 /** These tests need Java and Maven, so only `--mode brokers` and `--mode release` run them. */
-function configureBrokers(mode: string): TestProjectConfiguration {
+function configureBrokers(files: Files): TestProjectConfiguration {
   return {
     extends: true,
     test: {
       name: "brokers",
-      ...selectFiles("brokers", mode),
+      ...files,
       globalSetup: "test/brokers/setup.entry.ts",
       testTimeout: 90_000,
       hookTimeout: 400_000,
