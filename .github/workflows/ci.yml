@@ -19,6 +19,10 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [static, quick, integration, slow, brokers, deferred]
     env:
       # Ubuntu's chromium package is a snap. The runner already has Chrome.
       CHROMIUM: /usr/bin/google-chrome
@@ -32,12 +36,16 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.stage }}
 
   release:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, figures, faults, order, regions, chaos, simulation, outages]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -48,4 +56,4 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm ci --no-audit --no-fund
-      - run: npm run test:release
+      - run: npm run test:release -- ${{ matrix.part }}
