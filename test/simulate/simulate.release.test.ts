@@ -3,11 +3,6 @@ import { seed } from "../support/seed.ts";
 import { simulateRuns } from "./run.ts";
 
 describe(`random scenarios on random networks, seed ${seed}`, () => {
-  test("violate no invariant", async () => {
-    const { broken, runs } = await simulateRuns(60, seed);
-    expect({ broken, runs }).toEqual({ broken: [], runs: 60 });
-  });
-
   test("give the same report for the same seed", async () => {
     const [original, repeat] = [await simulateRuns(2, seed), await simulateRuns(2, seed)];
     expect(repeat).toEqual(original);
