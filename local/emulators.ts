@@ -1,7 +1,7 @@
-import dynalite from "dynalite";
 import { buildApp } from "fauxqs";
 // fauxqs does not export this pattern. The package build bundles both.
 import { INVALID_MESSAGE_BODY_CHAR } from "../node_modules/fauxqs/dist/sqs/sqsTypes.js";
+import { createDynamoServer } from "./dynamodb/server.ts";
 import { supportLargeMessages } from "./messaging/bodies.ts";
 import { checkWriteConditions } from "./messaging/conditional-writes.ts";
 import { reportDeadLetters } from "./messaging/dead-letters.ts";
@@ -57,7 +57,7 @@ export async function startEmulators({
   checkWriteConditions(fauxqs, stores.s3Store);
   const bucketRegions = new Map<string, string>();
   supportLargeMessages(fauxqs, outages, bucketRegions);
-  const database = dynalite({ createTableMs: 0, deleteTableMs: 0 });
+  const database = createDynamoServer();
   addOutageGate(database, outages);
   const messaging = await explainPortConflict(port, () =>
     fauxqs.listen({ port, host: "127.0.0.1" }),

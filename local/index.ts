@@ -14,6 +14,7 @@ export { createQueueEvent, createTopicEvent, type TestMessage } from "./events/b
 export { type InvocationResult, invokeHandler } from "./events/invoke.ts";
 export type { FakeDelivery, SentMessage } from "./fake/api.ts";
 export type { LocalHandler } from "./handlers/options.ts";
+export type { LocalTable } from "./tables.ts";
 export type {
   EmbeddedNetwork,
   FakeConnection,

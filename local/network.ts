@@ -1,4 +1,3 @@
-import { CreateTableCommand, type DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { sha256 } from "../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import type { BrokerLocation } from "../core/config/broker-config.ts";
@@ -19,6 +18,7 @@ import { waitForRouting } from "./readiness.ts";
 import { type Runtime, type RuntimeOptions, startRuntime } from "./runtime.ts";
 import { createStandIns, useLocalAccount } from "./stand-ins.ts";
 import { synthesise } from "./synthesise.ts";
+import { createOnceTable, createTable, type LocalTable } from "./tables.ts";
 import { accountId, buildArn } from "./template/resource-type.ts";
 
 export interface NetworkOptions extends Omit<RuntimeOptions, "onStack" | "prepare"> {
@@ -40,7 +40,12 @@ export interface NetworkOptions extends Omit<RuntimeOptions, "onStack" | "prepar
   readonly onHandlerOutput?: (line: string) => void;
   /** Reloads a handler when its module, or a local one that it imports, changes. @default false */
   readonly reloadHandlers?: boolean;
-  /** Creates an empty table for `dynamoStore`. @default "once" if there are handlers, or none */
+  /** Creates the application's own tables, empty, before its handlers load. @default none */
+  readonly tables?: readonly LocalTable[];
+  /**
+   * Creates an empty table like `AuditTable`, for `dynamoStore` and `transactional`.
+   * @default "once" if there are handlers or tables, or none
+   */
   readonly onceTable?: string;
   /**
    * The log level of all brokers in this process. "INFO" and "DEBUG" also print metrics.
@@ -83,7 +88,8 @@ export async function startNetwork(
     handlers: handlerOptions = [],
     onHandlerOutput = console.log,
     reloadHandlers = false,
-    onceTable = handlerOptions.length > 0 ? "once" : undefined,
+    tables = [],
+    onceTable = handlerOptions.length > 0 || tables.length > 0 ? "once" : undefined,
     logLevel = "SILENT",
     load = loadHandler,
     ...runtimeOptions
@@ -121,7 +127,9 @@ export async function startNetwork(
   let gateways: LocalGateways | undefined;
   try {
     // The emulator shares its tables between regions.
-    if (onceTable) await createOnceTable(runtime.clientsFor("us-east-1").dynamodb, onceTable);
+    const { dynamodb } = runtime.clientsFor("us-east-1");
+    if (onceTable) await createOnceTable(dynamodb, onceTable);
+    for (const table of tables) await createTable(dynamodb, table);
     // A module can connect as it loads, so the brokers must be running.
     for (const { region, functionName } of handlers)
       await warmUp(buildArn("lambda", region, `function:${functionName}`));
@@ -173,16 +181,4 @@ function overrideSubscriptionGrace(network: Network, seconds: number | undefined
     ...network,
     brokers: network.brokers.map((broker) => ({ ...broker, subscriptionGrace: seconds })),
   };
-}
-
-/** Creates a table for `dynamoStore`, like `AuditTable`. The emulator shares it between regions. */
-async function createOnceTable(dynamo: DynamoDBClient, table: string): Promise<void> {
-  await dynamo.send(
-    new CreateTableCommand({
-      TableName: table,
-      BillingMode: "PAY_PER_REQUEST",
-      KeySchema: [{ AttributeName: "claim", KeyType: "HASH" }],
-      AttributeDefinitions: [{ AttributeName: "claim", AttributeType: "S" }],
-    }),
-  );
 }

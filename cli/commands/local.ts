@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
+import type { LocalTable } from "../../local/tables.ts";
 import { startLocalConsole } from "../admin/console.ts";
 import { createIntegerParser, defaultPort, maxPort } from "../arguments.ts";
 import type { RunningConsole } from "../console/server.ts";
@@ -21,6 +22,7 @@ interface LocalFlags {
   readonly broker?: string;
   readonly writeEnv?: string;
   readonly onceTable: string;
+  readonly table?: readonly LocalTable[];
   readonly handler?: readonly HandlerFlag[];
   readonly handlerTimeout?: number;
   readonly handlerAllowLoops?: boolean;
@@ -73,9 +75,14 @@ export function addLocalCommand(program: Command): void {
     .option("--handler-allow-loops", "turn off Lambda's recursive loop detection for them")
     .option(
       "--once-table <name>",
-      "name of the empty table for dynamoStore",
+      "name of the empty table for dynamoStore and transactional",
       parseTableName,
       "once",
+    )
+    .option(
+      "--table <definition>",
+      "create an empty table with string keys: NAME:PARTITION_KEY[:SORT_KEY]; repeatable",
+      parseTableFlag,
     )
     .option("--gateway", "start an AMQP 1.0 gateway for each broker")
     .addOption(
@@ -97,6 +104,13 @@ export function addLocalCommand(program: Command): void {
 function parseTableName(name: string): string {
   if (/^[\w.-]{3,255}$/.test(name)) return name;
   throw new InvalidArgumentError("Use 3 to 255 letters, digits, dots, hyphens and underscores.");
+}
+
+function parseTableFlag(text: string, earlier: readonly LocalTable[] = []): LocalTable[] {
+  const [, name, partitionKey, sortKey] = /^([^:]+):([^:]+)(?::([^:]+))?$/.exec(text) ?? [];
+  if (!name || !partitionKey)
+    throw new InvalidArgumentError("Use NAME:PARTITION_KEY[:SORT_KEY], such as accounts:id.");
+  return [...earlier, { name: parseTableName(name), partitionKey, ...(sortKey && { sortKey }) }];
 }
 
 async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Promise<void> {
@@ -122,6 +136,7 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
     port: flags.port,
     logLevel: flags.verbose ? "INFO" : "ERROR",
     onceTable: flags.onceTable,
+    tables: flags.table ?? [],
     handlers: (flags.handler ?? []).map((handler) => ({
       broker: broker.id,
       ...handler,

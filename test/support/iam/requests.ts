@@ -124,6 +124,11 @@ function findResourceName({ service, input }: SdkCall): string | undefined {
 
 function listTableAccesses(call: SdkCall): Access[] {
   const { operation, input } = call;
+  // AWS authorises each entry of a transaction, as PutItem, ConditionCheckItem and so on.
+  if (operation === "TransactWriteItems")
+    return (input.TransactItems as object[])
+      .flatMap((entry) => Object.entries(entry))
+      .flatMap(([kind, input]) => listTableAccesses({ ...call, operation: `${kind}Item`, input }));
   return Object.entries(input.RequestItems ?? { [input.TableName]: input }).map(
     ([table, request]) => ({
       action: `dynamodb:${operation}`,
