@@ -15,6 +15,8 @@ const exampleNetwork = `{
     // Only operators may start or stop links, and a role consumes only what it was granted.
     "restrictCommands": true,
     "restrictConsumers": true,
+    // The retries of one send have the same message id, so brokers and once() drop them.
+    "stableMessageIds": true,
     // Publishes each metric once, and avoids the SQS surcharge for needless message group ids.
     "legacyMetrics": false,
     "legacyGroupIds": false,

@@ -8,6 +8,7 @@ import {
   type SendOptions,
 } from "../producer/message.ts";
 import type { Submission } from "../producer/producer.ts";
+import { shareSendToken } from "../producer/send-token.ts";
 import type { ReplyToProvider } from "../request/requester.ts";
 import { type Linger, startLinger, withdrawn } from "../shared/linger.ts";
 import { TaskSet } from "../shared/tasks.ts";
@@ -50,7 +51,7 @@ export class FailoverProducer {
     const destination = parseDestinationOrTemporary(name, method === "send" ? "queue" : "topic");
     // The caller may reuse its buffer and properties while the message waits for a broker.
     const bodyCopy = snapshotBody(body);
-    const optionsCopy = { ...options, properties: { ...options.properties } };
+    const optionsCopy = shareSendToken({ ...options, properties: { ...options.properties } });
     // A request does not linger, because its timeout is already running.
     const linger = startLinger(
       getReplyTo ? 0 : this.#lingerMs,
@@ -107,8 +108,10 @@ export class FailoverProducer {
   ): Promise<Submission> {
     const key = toDestinationKey(destination);
     const brokersInDoubt: string[] = [];
+    let hasStableIds = true;
     const attempt = async (session: BrokerSession): Promise<Submission> => {
       const replyTo = getReplyTo && (await getReplyTo(session));
+      hasStableIds &&= session.context.config.deployment?.stableMessageIds === true;
       try {
         const submission = await send(session, replyTo);
         this.#trackOrder(destination, session.broker);
@@ -129,7 +132,7 @@ export class FailoverProducer {
     try {
       const submission = await submit();
       for (const broker of brokersInDoubt)
-        this.#onProblem(resentError(broker, key, submission.messageId));
+        this.#onProblem(resentError(broker, key, submission.messageId, hasStableIds));
       return submission;
     } catch (cause) {
       const [broker] = brokersInDoubt;
@@ -152,8 +155,13 @@ export class FailoverProducer {
   }
 }
 
-function resentError(broker: string, destination: string, messageId: string): FailoverError {
-  const whichId = isDeduplicated({ id: messageId }) ? "the same id" : "another id";
+function resentError(
+  broker: string,
+  destination: string,
+  messageId: string,
+  hasStableIds: boolean,
+): FailoverError {
+  const whichId = hasStableIds || isDeduplicated({ id: messageId }) ? "the same id" : "another id";
   return new FailoverError(
     `broker ${broker} did not confirm a send to ${destination}, which was repeated as message ` +
       `${messageId}: consumers may also receive a copy with ${whichId}`,

@@ -5,14 +5,18 @@ import { createAddressResolver } from "../../aws/shared/addresses.ts";
 import { listBridgeOwners } from "../../core/broker/bridge-owners.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
-import { decodeConsumed, readSignedEnvelopeHeader } from "../../core/message/decode/decode.ts";
+import {
+  decodeConsumed,
+  readEnvelopeTokenId,
+  readSignedEnvelopeHeader,
+} from "../../core/message/decode/decode.ts";
 import { findBroker } from "../shared/broker-lookup.ts";
 import type { BrokerOptions } from "../shared/options.ts";
 
 /**
  * Returns a function that reads a record's deduplication id, which a message and its duplicates
- * share. It prefers the id in a header that the broker signed, then the SNS message id of a topic
- * message, then the SQS message id.
+ * share. It prefers the id in a header that the broker signed, then the id from a client's token,
+ * then the SNS message id of a topic message, then the SQS message id.
  *
  * The first call loads the broker's configuration and keys. If that fails, the call rejects and the
  * next call tries again.
@@ -47,11 +51,13 @@ async function loadIdReader(options: BrokerOptions): Promise<(record: SQSRecord)
     // `clientQueue("")` is the name prefix of the queues that the broker creates for its clients.
     const isSubscription = record.eventSourceARN.startsWith(own.queueArn(own.clientQueue("")));
     // Any other queue may be subscribed to any topic, and a sender could forge an SNS envelope.
-    // There, only a signed header inside the envelope is trusted, not the envelope's id.
+    // There, only a signed header or token inside the envelope is trusted, not the envelope's id.
     const envelopeHeader = isSubscription
       ? undefined
       : readSignedEnvelopeHeader(transportRecord, verification);
     if (envelopeHeader) return getDeduplicationId(envelopeHeader);
+    const tokenId = !isSubscription && readEnvelopeTokenId(transportRecord, topicOf, sha256);
+    if (tokenId) return tokenId;
     const decoded = decodeConsumed(
       transportRecord,
       isSubscription ? { ...verification, topicOf } : verification,

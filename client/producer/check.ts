@@ -7,6 +7,7 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { type SendOptions, toProducerMessage } from "./message.ts";
 import { checkSize } from "./producer.ts";
 import { applySchedule } from "./schedule.ts";
+import { applySendToken } from "./send-token.ts";
 
 /** Throws if a send would refuse the message for its options or size. Calls no AWS service. */
 export function checkMessage(
@@ -18,7 +19,7 @@ export function checkMessage(
   const unscheduled = toProducerMessage(destination, body, options, Date.now());
   const message = applySchedule(unscheduled, options, requireFeature);
   if (hasLargeMessages(config)) return;
-  const wire = encodeProducer(message);
+  const wire = encodeProducer(applySendToken(message, options, config));
   const hasTopic = splitComposite(destination).some(({ kind }) => kind === "topic");
   checkSize(message, hasTopic ? toPublication(wire, "base64") : wire);
 }

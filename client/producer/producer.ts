@@ -9,7 +9,6 @@ import { isComposite, splitComposite } from "../../core/destination/composite.ts
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { isTemporary } from "../../core/destination/temporary.ts";
-import { deriveMessageId } from "../../core/message/deduplication.ts";
 import { toDirectId } from "../../core/message/direct-id.ts";
 import {
   encodeDirect,
@@ -41,6 +40,7 @@ import {
   toProducerMessage,
 } from "./message.ts";
 import { applySchedule, createIgnoredDelayReporter } from "./schedule.ts";
+import { applySendToken, findStableId } from "./send-token.ts";
 import {
   type Accepted,
   createQueueSender,
@@ -92,7 +92,8 @@ export interface Submission {
 
 /**
  * Creates the sending half of a connection. The SDK retries a call that gets no response, which
- * can duplicate a message unless the destination is FIFO or the send has a `deduplicationId`.
+ * can duplicate a message unless the destination is FIFO or the send has a `deduplicationId`. With
+ * `stableMessageIds`, the retry carries the same token, so both copies have one id.
  */
 export function createProducer(context: ConnectionContext): Producer {
   const { config, addresses, sendSqs, sns, direct } = context;
@@ -163,7 +164,7 @@ export function createProducer(context: ConnectionContext): Producer {
     const unscheduled = applyDeduplicationId(basic, options, context);
     const message = applySchedule(unscheduled, options, context.requireFeature, reportIgnoredDelay);
     checkProperties(message);
-    return message;
+    return applySendToken(message, options, config);
   }
 
   /** Tries a `direct` queue first. If that send is in doubt, a duplicate has the same id. */
@@ -173,14 +174,15 @@ export function createProducer(context: ConnectionContext): Producer {
     traced?: ProducerMessage,
   ): Promise<Submission> {
     if (!direct?.isEligible(message)) return sendToIngress(linger, message, traced);
-    const directId = toDirectId(randomUUID());
+    const identity = message.token ? {} : { directId: toDirectId(randomUUID()) };
     // The fallback is encoded after an await, by which time the caller may have reused its buffer.
-    const fields = { directId, body: copyBody(message.body) };
+    const fields = { ...identity, body: copyBody(message.body) };
     const versions = [{ ...message, ...fields }, traced && { ...traced, ...fields }] as const;
     const { wire, bytes } = encodeWithinLimit(...versions, encodeForDirectSend);
     if (!(await direct.trySend(message.destination, wire, bytes, linger)))
       return sendToIngress(linger, ...versions);
-    return { messageId: directId, complete: async () => directId };
+    const messageId = findStableId(versions[0], wire) as string;
+    return { messageId, complete: async () => messageId };
   }
 
   async function publishToTopic(
@@ -204,7 +206,7 @@ export function createProducer(context: ConnectionContext): Producer {
       await createTopicOnce(topic);
       return sendToTopic(entry, bytes);
     });
-    return toSubmission({ destination: topic, wire, via: "topic" }, accepted);
+    return toSubmission(message, { wire, via: "topic" }, accepted);
   }
 
   /**
@@ -230,22 +232,21 @@ export function createProducer(context: ConnectionContext): Producer {
           linger,
         )
       : await sendStandard({ ...entry, ...fairQueueFields(destination) }, bytes, linger);
-    const { deduplicationId, directId } = message;
-    const MessageId = deduplicationId
-      ? deriveMessageId(destination, deduplicationId, sha256)
-      : (directId ?? accepted.MessageId);
-    return toSubmission({ destination, wire, via: "ingress" }, { ...accepted, MessageId });
+    return toSubmission(message, { wire, via: "ingress" }, accepted);
   }
 
   function toSubmission(
-    sent: Pick<AcceptedMessage, "destination" | "wire" | "via">,
-    { MessageId: id = "", SequenceNumber: sequenceNumber }: Accepted,
+    message: ProducerMessage,
+    sent: Pick<AcceptedMessage, "wire" | "via">,
+    { MessageId = "", SequenceNumber: sequenceNumber }: Accepted,
   ): Submission {
+    const { destination } = message;
+    const id = findStableId(message, sent.wire) ?? MessageId;
     return {
       messageId: id,
       async complete(options) {
         if (!context.standby) return id;
-        const accepted = { ...sent, id, sequenceNumber, sentAt: Date.now() };
+        const accepted = { ...sent, destination, id, sequenceNumber, sentAt: Date.now() };
         await context.standby.copies.protect(accepted, continuesUnprotected(options));
         return id;
       },

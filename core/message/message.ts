@@ -24,7 +24,7 @@ export type DeliveryMode = "PERSISTENT" | "NON_PERSISTENT";
 
 /** A decoded JMS message, independent of the transport that delivered it. */
 export interface Message {
-  /** The first SQS or SNS message id, or an id that a broker signed. The same on every hop. */
+  /** The first SQS or SNS message id, or one that SpanMQ derived or signed. The same on every hop. */
   readonly id: string;
   readonly destination: Destination;
   /** The address before the message was redirected, for example by a composite or by expiry. */

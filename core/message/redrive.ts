@@ -73,7 +73,7 @@ export function reviveDeadLetter(
 
 /**
  * Detects a redrive from a consumer's own dead-letter queue, where SQS adds no attribute. Such a
- * message still has the broker's signature, or the id of a direct send. A JMS bridge's retry is
+ * message still has the broker's signature, or a direct send's id or token. A JMS bridge's retry is
  * signed too, but must count as a duplicate. It is recognized by having the attribute `destination`
  * and not `SpanMQ.from`.
  */
@@ -84,6 +84,6 @@ function wasDelivered(
 ): boolean {
   const isFromBroker =
     attributes[fromAttribute] !== undefined || attributes[destinationAttribute] === undefined;
-  const hasOwnId = header.sig !== undefined || header.directId !== undefined;
+  const hasOwnId = (header.sig ?? header.directId ?? header.token) !== undefined;
   return isFromBroker && hasOwnId && header.destination === toDestinationKey(destination);
 }

@@ -105,6 +105,12 @@ export const deploymentSchema = z.strictObject(
       .exactOptional()
       .describe("The message age that raises an alarm. Default: 300 with alarmTopic."),
     dashboard: booleanSchema().exactOptional().describe("Creates a CloudWatch dashboard."),
+    stableMessageIds: booleanSchema()
+      .exactOptional()
+      .describe(
+        "The retries of one send or publish have the same message id. " +
+          "Every broker and consumer needs version 0.5 or later.",
+      ),
     legacyGroupIds: booleanSchema()
       .exactOptional()
       .describe("False sets no default MessageGroupId in destinations' queues. Default: true."),

@@ -9,9 +9,10 @@ import {
 import type { BrokerId, LinkId } from "../../ids.ts";
 import { readConsumerReturn } from "../dead-letter.ts";
 import { deriveMessageId } from "../deduplication.ts";
-import type { Message, TransportRecord, Verify } from "../message.ts";
+import type { Hash, Message, TransportRecord, Verify } from "../message.ts";
 import { decodeProbe } from "../probe.ts";
 import { getOriginalDestination, prepareRedrive } from "../redrive.ts";
+import { deriveTokenId, readToken } from "../send-token.ts";
 import { describeUndecodable } from "../undecodable.ts";
 import {
   destinationAttribute,
@@ -86,7 +87,7 @@ export function decodeIngress(
   const { deduplicationId } = checked.header;
   const id = deduplicationId
     ? deriveMessageId(destination, deduplicationId, context.hash)
-    : record.id;
+    : withTokenId(record, checked.header, destination, context.hash).id;
   const message = buildMessage({ ...delivered, id }, checked, { destination });
   if ("fault" in message) return toArrival(record, message);
 
@@ -108,7 +109,8 @@ export function decodeBacklog(
 ): Arrival {
   const checked = checkHeader(record, self, check);
   if ("fault" in checked) return toArrival(record, checked);
-  return toArrival(record, buildMessage(record, checked, { destination: queue }));
+  const identified = withTokenId(record, checked.header, queue, check.hash);
+  return toArrival(record, buildMessage(identified, checked, { destination: queue }));
 }
 
 /**
@@ -152,10 +154,11 @@ export function decodeConsumed(record: TransportRecord, context: ConsumedContext
   const destination = topic ?? context.destination ?? parseAddress(header.destination);
   if ("fault" in destination) return toArrival(record, destination);
 
+  const identified = withTokenId(delivered, header, destination, context.hash);
   const verify = (): CheckedHeader => checkConsumedHeader(header, delivered.body, context);
   if (!context.defersVerification || !canDeferVerification(delivered, header))
-    return toArrival(record, buildMessage(delivered, verify(), { destination }));
-  const message = buildMessage(delivered, { signed: false, header }, { destination });
+    return toArrival(record, buildMessage(identified, verify(), { destination }));
+  const message = buildMessage(identified, { signed: false, header }, { destination });
   return toArrival(record, "fault" in message ? message : deferVerification(message, verify));
 }
 
@@ -184,6 +187,21 @@ export function readSignedEnvelopeHeader(
   if (envelope?.Type !== "Notification") return undefined;
   const checked = checkTrustedSigners(unwrapEnvelope(envelope, record), context, owners);
   return "signed" in checked && checked.signed ? checked.header : undefined;
+}
+
+/** Returns the id of a publish with a token inside an SNS envelope. No sender can choose that id. */
+export function readEnvelopeTokenId(
+  record: TransportRecord,
+  topicOf: TopicResolver,
+  hash: Hash,
+): string | undefined {
+  const envelope =
+    record.attributes[headerAttribute] === undefined ? parseEnvelope(record.body) : undefined;
+  if (envelope?.Type !== "Notification") return undefined;
+  const content = unwrapEnvelope(envelope, record);
+  const topic = topicOf(envelope.TopicArn);
+  const token = readToken(content);
+  return topic && token ? deriveTokenId(topic, token, content, hash) : undefined;
 }
 
 /** Reads the destination from a record's header, without verifying the signature. */
@@ -229,9 +247,10 @@ function decodeInboundEnvelope(record: TransportRecord, context: InboundContext)
   const content = unwrapEnvelope(envelope, record);
   const checked = checkHeader(content, from, context);
   if ("fault" in checked) return toArrival(record, checked);
+  const identified = withTokenId(content, checked.header, destination, context.hash);
   return toArrival(
     record,
-    buildMessage(content, checked, { destination, crossedFrom: from }),
+    buildMessage(identified, checked, { destination, crossedFrom: from }),
     link,
   );
 }
@@ -271,6 +290,17 @@ function unwrapEnvelope(
     ...(record.fairGroup !== undefined && { fairGroup: record.fairGroup }),
     ...(record.group !== undefined && { group: record.group }),
   };
+}
+
+/** Replaces the id from SQS or SNS if the header has a token. A signed id overrides either. */
+function withTokenId(
+  delivered: TransportMessage,
+  { token }: Header,
+  destination: Destination,
+  hash: Hash,
+): TransportMessage {
+  if (!token) return delivered;
+  return { ...delivered, id: deriveTokenId(destination, token, delivered, hash) };
 }
 
 /** Also rejects a composite without parts (`queue://,`), which parses but cannot be sent to. */

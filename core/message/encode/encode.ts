@@ -20,7 +20,11 @@ import { layOutAttributes } from "./attribute-layout.ts";
 
 /** The fields of a message that a producer may set. Brokers set the others. */
 export type ProducerMessage = Pick<Message, "destination" | "body"> &
-  Schedule & { readonly deduplicationId?: string; readonly directId?: string } & Partial<
+  Schedule & {
+    readonly deduplicationId?: string;
+    readonly directId?: string;
+    readonly token?: string;
+  } & Partial<
     Omit<
       Message,
       | "destination"
@@ -236,6 +240,7 @@ function buildJmsFields(message: ProducerMessage, inHeader: NativeAttributes) {
     delay: message.delayMs,
     deduplicationId: message.deduplicationId,
     directId: message.directId,
+    token: message.token,
     timestamp: message.timestamp,
     expiration: omitDefault(0, message.expiration),
     priority: omitDefault(4, message.priority),

@@ -53,6 +53,8 @@ const headerSchema = onFirstUse(() =>
     deduplicationId: idSchema<string>().exactOptional(),
     /** The message id that a client chose for a queue with the `direct` policy. */
     directId: z.string().exactOptional(),
+    /** Random, and shared by the copies of one send. Readers derive the message id from it. */
+    token: z.string().exactOptional(),
     properties: recordSchema(compactProperty()).exactOptional(),
     /** Producer attributes that could not be sent as attributes, as `name: [type, value]`. */
     native: recordSchema(z.tuple([z.string(), z.string()])).exactOptional(),
@@ -97,6 +99,7 @@ const commonFieldChecks: Readonly<Record<string, (value: unknown) => boolean>> =
   jmsMessageId: isText,
   amqpDetails: isText,
   directId: isText,
+  token: isText,
   groupId: isText,
   groupSequence: Number.isSafeInteger,
   id: isId,

@@ -164,6 +164,8 @@ export function startRunningAccount(
   return {
     cloud,
     deploy,
+    /** Applies a call at once, like an attempt whose response is lost. */
+    perform,
     throttledFunctions,
     rejectingQueues,
     restartFunctions: functions.restart,

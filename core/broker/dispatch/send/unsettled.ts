@@ -2,7 +2,10 @@ import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { type Destination, toDestination } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import { compileFilter } from "../../../destination/filter.ts";
-import type { TransportRecord } from "../../../message/message.ts";
+import { isRedriven } from "../../../message/dead-letter.ts";
+import { isDeduplicated } from "../../../message/deduplication.ts";
+import type { Message, TransportRecord } from "../../../message/message.ts";
+import { readToken } from "../../../message/send-token.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { IntakeSource } from "../shared/source.ts";
 import type { PlannedMessage } from "../shared/types.ts";
@@ -33,12 +36,20 @@ export function createSettleExemption(
     const { destination } = message;
     if (plan.action !== "send" || plan.target.to !== "link") return false;
     if (destination.kind !== "queue" || isFifo(destination)) return false;
-    // Any other id can arrive again in a new record, as a `deduplicationId` or a bridge's id does.
-    const hasOwnId = records.some((record) => record.ref === ref && record.id === message.id);
+    const hasOwnId = records.some((record) => record.ref === ref && isOriginOfId(record, message));
     // A record with several messages is redelivered for as long as one of them fails.
     const isOnlyMessage = planned.filter((entry) => entry.ref === ref).length === 1;
     return hasOwnId && isOnlyMessage && isAuditedElsewhere(config, destination);
   };
+}
+
+/**
+ * Any other id can arrive much later in a new record, as a `deduplicationId` or a bridge's id does.
+ * The copies of a token are sent within one call, so the later one acts as a redelivery.
+ */
+function isOriginOfId(record: TransportRecord, message: Message): boolean {
+  if (record.id === message.id) return true;
+  return !isDeduplicated(message) && !isRedriven(record) && Boolean(readToken(record));
 }
 
 function isAuditedElsewhere(

@@ -130,6 +130,36 @@ describe("a redelivery after an unsettled send", () => {
   });
 });
 
+describe("a send with a token", () => {
+  test("needs no settle", async () => {
+    const net = await simulate(defineNetwork());
+    const reader = await consume(net, "b", orders);
+    const keys = watchSettles(net, "a");
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run();
+    expect([reader.bodies(), keys]).toEqual([["m"], []]);
+  });
+
+  test.for([
+    { link: "runs", connector: {} },
+    { link: "has stopped", connector: { autoStart: false } },
+    { link: "is being removed", connector: { removed: true } },
+  ])("keeps its retry from a new consumer while the link $link", async ({ connector }) => {
+    const net = await simulate(defineNetwork());
+    const remote = await consume(net, "b", orders);
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(1_000);
+    for (const at of ["a", "b", "c"])
+      await net.redeploy(at, defineNetwork({}, connector), async () => {});
+    const local = await consume(net, "a", orders, { priority: 5 });
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(20 * minute);
+    const { own } = net.broker("a").where;
+    expect([remote.bodies(), local.bodies()]).toEqual([["m"], []]);
+    expect(net.cloud.queues.peek(own.queueArn(own.ingressQueue))).toEqual([]);
+  });
+});
+
 test("a link's removal waits longer for redeliveries if the broker has a batching window", async () => {
   async function getStopTime(batchWindowSeconds: number): Promise<number> {
     const brokers = { a: { deployment: { batchWindowSeconds } } };

@@ -1,0 +1,36 @@
+import { randomUUID } from "node:crypto";
+import { sha256 } from "../../aws/crypto/keys.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { deriveMessageId } from "../../core/message/deduplication.ts";
+import type { ProducerMessage } from "../../core/message/encode/encode.ts";
+import type { WireMessage } from "../../core/message/message.ts";
+import { deriveTokenId } from "../../core/message/send-token.ts";
+import type { SendOptions } from "./message.ts";
+
+const tokenKey = Symbol("sendToken");
+
+type TokenOptions = SendOptions & { readonly [tokenKey]?: string };
+
+/** Returns options whose sends all have one token. Use them only for the attempts of one call. */
+export function shareSendToken(options: SendOptions): TokenOptions {
+  return { ...options, [tokenKey]: randomUUID() };
+}
+
+/** Adds a token to a new message if the broker sets `stableMessageIds`. */
+export function applySendToken(
+  message: ProducerMessage,
+  options: TokenOptions,
+  { deployment }: BrokerConfig,
+): ProducerMessage {
+  if (!deployment?.stableMessageIds || message.deduplicationId !== undefined) return message;
+  return { ...message, token: options[tokenKey] ?? randomUUID() };
+}
+
+/** Returns the id of every copy of a message, or `undefined` if AWS gives each copy its own. */
+export function findStableId(
+  { destination, deduplicationId, token, directId }: ProducerMessage,
+  wire: WireMessage,
+): string | undefined {
+  if (deduplicationId) return deriveMessageId(destination, deduplicationId, sha256);
+  return token ? deriveTokenId(destination, token, wire, sha256) : directId;
+}
