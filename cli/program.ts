@@ -24,6 +24,7 @@ import { addGatewayCommand } from "./commands/gateway.ts";
 import { addImportCommand } from "./commands/import.ts";
 import { addInitCommand } from "./commands/init.ts";
 import { addLocalCommand } from "./commands/local.ts";
+import { addOutboxCommand } from "./commands/outbox.ts";
 import { addPolicyCommand } from "./commands/policy.ts";
 import { addReceiveCommand } from "./commands/receive.ts";
 import { addReplyCommand } from "./commands/reply.ts";
@@ -95,6 +96,7 @@ export function createProgram(): Command {
   addDeleteCommand(program);
   addDlqCommand(program);
   addScheduledCommand(program);
+  addOutboxCommand(program);
   addDurableCommand(program);
   addPromoteCommand(program);
   addReplayCommand(program);

@@ -33,6 +33,7 @@ import { TaskSet } from "./shared/tasks.ts";
 import { createOptionChecker } from "./shared/unknown-options.ts";
 import { createSharedController } from "./shared/waiting.ts";
 import { traceHandler } from "./tracing/spans.ts";
+import { exposeHost } from "./transaction/host.ts";
 import type { WorkerConnection } from "./worker/api.ts";
 import { withWorkers } from "./worker/connection.ts";
 
@@ -225,6 +226,7 @@ export function createConnectionParts(
     },
     close,
     [Symbol.asyncDispose]: close,
+    ...exposeHost({ context }),
   };
   const submit: ConnectionParts["submit"] = async (method, destination, body, options, linger) => {
     checkDestination(destination, method === "send" ? "queue" : undefined);

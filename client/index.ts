@@ -41,6 +41,8 @@ export type {
   SubscribeOptions,
 } from "./shared/options.ts";
 export { UnprotectedError } from "./standby/copy-sender.ts";
+export type { Transaction, TransactionalOptions, TransactionHandler } from "./transaction/api.ts";
+export { transactional } from "./transaction/transactional.ts";
 export type {
   CloseOptions,
   ConsumeBatchOptions,

@@ -34,6 +34,9 @@ export type SpanMqErrorCode =
   | "VISIBILITY_FAILED"
   | "ANNOUNCE_FAILED"
   | "STORE_UNAVAILABLE"
+  | "CONDITION_FAILED"
+  | "TRANSACTION_REFUSED"
+  | "OUTPUTS_PENDING"
   | "REGION_MISMATCH"
   | "BROKER_MISMATCH"
   | "BROKER_UNAVAILABLE"
@@ -72,7 +75,7 @@ export class SpanMqError extends Error {
   }
 }
 
-/** Whether a handler failed because the store of `once` did, even if it wrapped that error. */
+/** Whether a handler failed because its deduplication table did, even if it wrapped that error. */
 export function isStoreFailure(error: unknown): error is Error {
   const seen = new Set<unknown>();
   for (let link = error; link instanceof Error && !seen.has(link); link = link.cause) {

@@ -1,6 +1,6 @@
 import { RemovalPolicy, Validations } from "aws-cdk-lib";
-import { AttributeType, BillingMode, Table } from "aws-cdk-lib/aws-dynamodb";
-import type { Grant, IGrantable, PolicyDocument } from "aws-cdk-lib/aws-iam";
+import { AttributeType, BillingMode, ProjectionType, Table } from "aws-cdk-lib/aws-dynamodb";
+import { Grant, type IGrantable, type PolicyDocument } from "aws-cdk-lib/aws-iam";
 import type { Construct } from "constructs";
 
 export interface AuditTableProps {
@@ -24,8 +24,11 @@ export const auditActions = [
   "dynamodb:GetItem",
 ];
 
+const pendingIndex = "pending";
+const indexedTables = new WeakSet<Table>();
+
 /**
- * A DynamoDB table for deduplication, used by brokers, JMS bridges and the client's `once`.
+ * A DynamoDB table for deduplication, used by brokers, JMS bridges, `once` and `transactional`.
  *
  * Each item is a claim. Use one table per region and do not replicate it, because conditional
  * writes must have a single winner.
@@ -63,5 +66,34 @@ export class AuditTable extends Table {
    */
   grantClaims(grantee: IGrantable): Grant {
     return this.grant(grantee, ...auditActions);
+  }
+
+  /**
+   * Grants what `transactional` and `spanmq outbox` need on this table. The first call also adds
+   * the index `pending`, which holds only the commits with unsent outputs.
+   *
+   * @param grantee The function or role that handles messages. It also needs access to the tables
+   * that it writes, and `grantSend` for its outputs.
+   */
+  grantTransactions(grantee: IGrantable): Grant {
+    if (!indexedTables.has(this))
+      this.addGlobalSecondaryIndex({
+        indexName: pendingIndex,
+        partitionKey: { name: "pendingSince", type: AttributeType.NUMBER },
+        projectionType: ProjectionType.KEYS_ONLY,
+      });
+    indexedTables.add(this);
+    // IAM authorizes each action of a transaction as if it were a call of its own.
+    const items = Grant.addToPrincipal({
+      grantee,
+      actions: ["dynamodb:GetItem", "dynamodb:PutItem"],
+      resourceArns: [this.tableArn],
+    });
+    const index = Grant.addToPrincipal({
+      grantee,
+      actions: ["dynamodb:Scan"],
+      resourceArns: [`${this.tableArn}/index/${pendingIndex}`],
+    });
+    return items.combine(index);
   }
 }

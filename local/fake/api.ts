@@ -1,3 +1,4 @@
+import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
 import type { SpanMqMessage } from "../../client/consumer/message.ts";
 import type { MessageBody } from "../../client/producer/body.ts";
 import type { SendOptions } from "../../client/producer/message.ts";
@@ -22,6 +23,8 @@ export interface FakeConnectionOptions
 export interface FakeConnection extends WorkerConnection {
   /** Every accepted send, publish, request and reply, including repeats of a `deduplicationId`. */
   readonly sent: readonly SentMessage[];
+  /** The writes that `transactional` has committed. No table receives or evaluates them. */
+  readonly writes: readonly TransactWriteItem[];
   /** The arguments of each `cancelScheduled`. */
   readonly cancelled: readonly { readonly destination: string; readonly id: string }[];
   /** The background errors, such as those of failed handlers. They are not printed. */

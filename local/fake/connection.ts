@@ -16,12 +16,14 @@ import { sendReply } from "../../client/request/reply.ts";
 import { Requester } from "../../client/request/requester.ts";
 import { guardProblemListener, invalidArgument } from "../../client/shared/errors.ts";
 import { createOptionChecker } from "../../client/shared/unknown-options.ts";
+import { exposeHost } from "../../client/transaction/host.ts";
 import { withWorkers } from "../../client/worker/connection.ts";
 import { prepareBatchWorker } from "../../client/worker/handlers.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { buildTemporaryDestination, type TemporaryKind } from "../../core/destination/temporary.ts";
 import { decodeTestMessage, type TestMessage } from "../events/builders.ts";
 import type { FakeConnection, FakeConnectionOptions, FakeDelivery, SentMessage } from "./api.ts";
+import { createMemoryCommitStore } from "./commit-store.ts";
 import { FakeConsumers } from "./consumers.ts";
 import { RecordingSender } from "./sender.ts";
 
@@ -29,6 +31,7 @@ import { RecordingSender } from "./sender.ts";
 export function createFakeConnection(settings: FakeConnectionOptions): FakeConnection {
   const problems: Error[] = [];
   const cancelled: FakeConnection["cancelled"][number][] = [];
+  const writes: FakeConnection["writes"][number][] = [];
   const onProblem = guardProblemListener((problem) => {
     problems.push(problem);
     return settings.onProblem?.(problem);
@@ -135,7 +138,13 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeConne
       return connection.consumeBatch(queue, handler, { ...options, maxWaitMs: 0 });
     },
     deliver: deliver.bind(undefined, consumers) as FakeConnection["deliver"],
+    ...exposeHost({
+      context,
+      createStore: () => createMemoryCommitStore((committed) => writes.push(...committed)),
+      declare: (destination) => sender.declare(destination),
+    }),
     sent,
+    writes,
     cancelled,
     problems,
   };

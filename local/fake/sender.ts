@@ -6,6 +6,7 @@ import { type MessageBody, serializeBody } from "../../client/producer/body.ts";
 import { parseDestinationOrTemporary, type SendOptions } from "../../client/producer/message.ts";
 import { type ConnectionContext, createConnectionId } from "../../client/shared/context.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
+import type { Destination } from "../../core/destination/destination.ts";
 import { OfflineBroker } from "../events/broker.ts";
 import { decodeTestMessage } from "../events/builders.ts";
 import type { FakeConnectionOptions, SentMessage } from "./api.ts";
@@ -47,6 +48,14 @@ export class RecordingSender {
     this.client = createConnectionParts(this.context).connection;
   }
 
+  /** The client refuses an undeclared FIFO destination, and a fake has no network file. */
+  declare(destination: Destination): void {
+    for (const part of splitComposite(destination)) {
+      const names = part.kind === "topic" ? this.#declared.topics : this.#declared.queues;
+      if (!names.includes(part.name)) names.push(part.name);
+    }
+  }
+
   async send(
     method: "send" | "publish",
     name: string,
@@ -54,11 +63,7 @@ export class RecordingSender {
     options: SendOptions | undefined,
   ): Promise<SentMessage> {
     const destination = parseDestinationOrTemporary(name, method === "send" ? "queue" : "topic");
-    // The client refuses an undeclared FIFO destination, and a fake has no network file.
-    for (const part of splitComposite(destination)) {
-      const names = part.kind === "topic" ? this.#declared.topics : this.#declared.queues;
-      if (!names.includes(part.name)) names.push(part.name);
-    }
+    this.declare(destination);
     const body = serializeBody(given);
     const message = decodeTestMessage(destination, { ...options, body });
     const recorded = { options: { ...options } };

@@ -86,6 +86,22 @@ describe("in a user's CDK app", () => {
     expect(shopStack.dependencies).toEqual([brokerStack]);
   });
 
+  test("grantTransactions adds one sparse index, and allows a scan of only that", () => {
+    const { shop } = anAppWith((_, shop) => {
+      const table = new AuditTable(Stack.of(shop), "Once", { tableName: "once" });
+      table.grantTransactions(shop);
+      table.grantTransactions(shop);
+    });
+    const once = `arn:aws:dynamodb:us-east-1:${usAccount}:table/once`;
+    const calls = ["GetItem", "PutItem", "DeleteItem", "Scan"];
+    expect(calls.filter((call) => may(shop, `dynamodb:${call}`, once))).toEqual(calls.slice(0, 2));
+    expect(may(shop, "dynamodb:Scan", `${once}/index/pending`)).toBe(true);
+    const { properties } = shop.named("AWS::DynamoDB::Table", "TableName", "once");
+    expect(properties.GlobalSecondaryIndexes).toMatchObject([
+      { IndexName: "pending", KeySchema: [{ AttributeName: "pendingSince", KeyType: "HASH" }] },
+    ]);
+  });
+
   test("grantClaims allows only the actions that `once` needs", () => {
     const { shop } = anAppWith((_, shop) =>
       new AuditTable(Stack.of(shop), "Once", { tableName: "once" }).grantClaims(shop),

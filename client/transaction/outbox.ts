@@ -1,0 +1,90 @@
+import { toDestination } from "../../core/destination/destination.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import { groupBy } from "../../core/group-by.ts";
+import type { Connection } from "../api.ts";
+import { chooseSendMethod, isFifoDestination } from "../producer/message.ts";
+import { SpanMqError } from "../shared/errors.ts";
+import { createDynamoCommitStore } from "./dynamo-store.ts";
+import { getHost, type TransactionHost } from "./host.ts";
+import { toSendBody, toSendOptions } from "./output.ts";
+import type { Commit, CommitStore, Output, PendingOutputs } from "./store.ts";
+
+/** A table of commits, and the connection that sends their outputs. */
+export interface Outbox {
+  readonly table: string;
+  readonly store: CommitStore;
+  readonly connection: Connection;
+  readonly host: TransactionHost;
+}
+
+/** After this long, outputs are no longer presumed to be on their way. */
+export const overdueMs = 5 * 60_000;
+
+export function openOutbox(connection: Connection, table: string): Outbox {
+  const host = getHost(connection);
+  const store = host.createStore?.() ?? createDynamoCommitStore(host.context, table);
+  return { table, store, connection, host };
+}
+
+/** Reads the commits up to this time that are still pending, in no order. */
+export async function* readPending(
+  { store }: Outbox,
+  committedBy: number = Number.MAX_SAFE_INTEGER,
+): AsyncGenerator<Required<Commit>> {
+  for await (const key of store.listPending(committedBy)) {
+    const pending = (await store.read(key))?.pending;
+    if (pending) yield { key, pending };
+  }
+}
+
+/**
+ * Sends a commit's outputs, and then removes them from its row. Repeated and concurrent calls are
+ * safe, because the broker drops a repeated deduplication id.
+ */
+export async function sendOutputs(outbox: Outbox, { key, pending }: Commit): Promise<void> {
+  if (!pending) return;
+  const { network, broker } = outbox.host.context.config;
+  if (pending.network !== network || pending.broker !== broker)
+    throw pendingError(outbox, pending, new Error("it committed through another broker"));
+  const sequences = [...groupBy(pending.outputs, getSequence).values()];
+  const results = await Promise.allSettled(sequences.map((each) => sendInOrder(outbox, each)));
+  const failure = results.find((result) => result.status === "rejected");
+  if (failure) throw pendingError(outbox, pending, failure.reason);
+  await outbox.store.markSent(key);
+}
+
+/** A FIFO group is one sequence. Any other output is its own, so that such sends form batches. */
+function getSequence(output: Output): string | Output {
+  const isOrdered = isFifoDestination(toDestination(output.destination));
+  return isOrdered ? (output.options.groupId ?? "") : output;
+}
+
+async function sendInOrder(
+  { connection, host }: Outbox,
+  outputs: readonly Output[],
+): Promise<void> {
+  for (const output of outputs) {
+    const method = chooseSendMethod(output.destination);
+    try {
+      await connection[method](output.destination, toSendBody(output), toSendOptions(output));
+    } catch (error) {
+      // The broker has accepted such a message. Only the standby's copy is missing.
+      if ((error as SpanMqError).code !== "UNPROTECTED") throw error;
+      host.context.onProblem(error as SpanMqError);
+    }
+  }
+}
+
+export function pendingError(
+  { table }: Outbox,
+  { messageId, scope, network, broker, committedAt }: PendingOutputs,
+  cause?: unknown,
+): SpanMqError {
+  const reason = cause === undefined ? "" : ` (${describeFailure(cause)})`;
+  return new SpanMqError(
+    `message ${messageId} of ${scope} committed at ${new Date(committedAt).toISOString()}, but ` +
+      `its outputs are pending${reason}. To send all pending outputs, run: ` +
+      `spanmq outbox send --table ${table} --network ${network} --broker ${broker}`,
+    { code: "OUTPUTS_PENDING", ...(cause !== undefined && { cause }) },
+  );
+}

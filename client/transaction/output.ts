@@ -1,0 +1,120 @@
+// Converts between the arguments of a send and the form in which a commit stores them.
+
+import { randomUUID } from "node:crypto";
+import { isDeclaredOrCreatable } from "../../core/config/auto-create.ts";
+import { hasLargeMessages } from "../../core/config/large-messages.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { isFifo } from "../../core/destination/fifo.ts";
+import { encodeProducer, type ProducerMessage } from "../../core/message/encode/encode.ts";
+import type { PropertyValue } from "../../core/message/message.ts";
+import { toPublication } from "../../core/message/publication.ts";
+import { type MessageBody, serializeBody } from "../producer/body.ts";
+import { applyDeduplicationId } from "../producer/deduplication.ts";
+import {
+  type GatewaySendOptions,
+  gatewayFields,
+  parseDestinationOrTemporary,
+  type SendOptions,
+  toProducerMessage,
+} from "../producer/message.ts";
+import { checkSize, undeclaredError } from "../producer/producer.ts";
+import { applySchedule } from "../producer/schedule.ts";
+import type { TransactionHost } from "./host.ts";
+import type { Output } from "./store.ts";
+
+type Context = TransactionHost["context"];
+type StoredProperty = Output["properties"][string];
+
+/** Stands for the pointer that replaces a large body. */
+const pointerPlaceholder = "x".repeat(1_024);
+
+/** Throws now for anything that a send would refuse, because the commit cannot be undone. */
+export function createOutput(
+  { context, declare }: TransactionHost,
+  kind: "queue" | "topic",
+  name: string,
+  givenBody: MessageBody,
+  given: SendOptions,
+): Output {
+  const destination = parseDestinationOrTemporary(name, kind);
+  declare?.(destination);
+  const body = serializeBody(givenBody);
+  const createdAt = Date.now();
+  const message = buildMessage(context, destination, body, given, createdAt);
+  const deliverAt = message.delayMs ? createdAt + message.delayMs : message.deliveryTime;
+  const { properties: _properties, delayMs: _delayMs, signal: _signal, ...options } = given;
+  const output: Output = {
+    destination: toDestinationKey(destination),
+    body:
+      typeof body === "string" ? { text: body } : { base64: Buffer.from(body).toString("base64") },
+    properties: mapValues(message.properties ?? {}, toStoredProperty),
+    options: {
+      ...options,
+      deduplicationId: given.deduplicationId ?? randomUUID(),
+      ...(deliverAt !== undefined && { deliverAt }),
+    },
+    createdAt,
+  };
+  const sentBody = hasLargeMessages(context.config) ? pointerPlaceholder : body;
+  checkSendable(
+    context,
+    buildMessage(context, destination, sentBody, toSendOptions(output), createdAt),
+  );
+  return output;
+}
+
+export function toSendBody({ body }: Output): string | Uint8Array {
+  return "text" in body ? body.text : Buffer.from(body.base64, "base64");
+}
+
+export function toSendOptions({ options, properties, createdAt }: Output): GatewaySendOptions {
+  const sendOptions = { ...options, properties: mapValues(properties, fromStoredProperty) };
+  if (!options.timeToLive) return sendOptions;
+  const times = { timestamp: createdAt, expiration: createdAt + options.timeToLive };
+  return { ...sendOptions, [gatewayFields]: times };
+}
+
+function buildMessage(
+  context: Context,
+  destination: Destination,
+  body: string | Uint8Array,
+  options: SendOptions,
+  now: number,
+): ProducerMessage {
+  const basic = toProducerMessage(destination, body, options, now);
+  return applySchedule(
+    applyDeduplicationId(basic, options, context),
+    options,
+    context.requireFeature,
+  );
+}
+
+function checkSendable({ config, id }: Context, message: ProducerMessage): void {
+  const parts = splitComposite(message.destination);
+  const undeclared = parts.find((part) => isFifo(part) && !isDeclaredOrCreatable(config, part));
+  if (undeclared) throw undeclaredError(config.broker, undeclared);
+  // The row's own limit is below that of a queue.
+  if (parts.some(({ kind }) => kind === "topic"))
+    checkSize(message, toPublication(encodeProducer({ connection: id, ...message }), "base64"));
+}
+
+function toStoredProperty(property: PropertyValue): StoredProperty {
+  if (!("value" in property) || typeof property.value !== "number") return { ...property };
+  return {
+    type: property.type,
+    number: Object.is(property.value, -0) ? "-0" : `${property.value}`,
+  };
+}
+
+function fromStoredProperty(stored: StoredProperty): PropertyValue {
+  if (!("number" in stored)) return stored;
+  return { type: stored.type, value: Number(stored.number) } as PropertyValue;
+}
+
+function mapValues<T, V>(
+  entries: Readonly<Record<string, T>>,
+  convert: (entry: T) => V,
+): Record<string, V> {
+  return Object.fromEntries(Object.entries(entries).map(([name, entry]) => [name, convert(entry)]));
+}

@@ -1,0 +1,47 @@
+import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
+import type { PropertyValue } from "../../core/message/message.ts";
+import type { SendOptions } from "../producer/message.ts";
+
+/** A message to send after the commit. It is stored as JSON, so its fields must not change. */
+export interface Output {
+  readonly destination: string;
+  readonly body: { readonly text: string } | { readonly base64: string };
+  /** A number is stored as text, because JSON has no NaN, infinity or -0. */
+  readonly properties: Readonly<
+    Record<string, PropertyValue | { readonly type: string; readonly number: string }>
+  >;
+  readonly options: SendOptions;
+  /** When `options.timeToLive` started, in milliseconds since the epoch. */
+  readonly createdAt: number;
+}
+
+/** The outputs of a commit, some or all of which may still be unsent. Stored as JSON. */
+export interface PendingOutputs {
+  /** Only this broker's audit knows which outputs were already sent. */
+  readonly broker: string;
+  readonly network: string;
+  readonly scope: string;
+  readonly messageId: string;
+  readonly committedAt: number;
+  readonly outputs: readonly Output[];
+}
+
+/** The record that a message's writes have committed. It does not expire while it is pending. */
+export interface Commit {
+  readonly key: string;
+  readonly pending?: PendingOutputs;
+}
+
+export interface CommitStore {
+  /** Reads with strong consistency. */
+  read(key: string): Promise<Commit | undefined>;
+  /**
+   * Stores the record and applies the writes, all or nothing. Rejects if the key exists. After any
+   * rejection, only `read` can tell whether some attempt has committed.
+   */
+  commit(commit: Commit, writes: readonly TransactWriteItem[]): Promise<void>;
+  /** Removes the outputs, and keeps the key for 15 days. */
+  markSent(key: string): Promise<void>;
+  /** Lists the keys of pending commits up to this time. The list can lag behind recent writes. */
+  listPending(committedBy: number): AsyncIterable<string>;
+}

@@ -1,0 +1,34 @@
+import type { ReceivedMessage, SpanMqMessage } from "../consumer/message.ts";
+import { invalidArgument, requireOptions } from "../shared/errors.ts";
+import type { TransactionalOptions, TransactionHandler } from "./api.ts";
+import { createHandler } from "./handle.ts";
+
+/**
+ * Wraps a handler so that its DynamoDB writes commit once per message, for 15 days and within one
+ * table. Only the committed attempt's outputs are sent, at least once and with stable ids. The
+ * handler itself can run again, so its other side effects can repeat.
+ *
+ * The wrapped handler rejects with `CONDITION_FAILED` or `TRANSACTION_REFUSED` if DynamoDB refused
+ * the writes, `STORE_UNAVAILABLE` if it failed, and `OUTPUTS_PENDING` if a send failed.
+ *
+ * @throws SpanMqError `INVALID_ARGUMENT` for invalid options, such as a failover connection.
+ * @example
+ * await eu.consume("queue://payments", transactional(async (message, tx) => {
+ *   tx.write({ Update: debit(message.json()) });
+ *   tx.send("queue://invoices", message.json<Payment>());
+ * }, { table: "once", connection: eu }));
+ */
+export function transactional<Message extends ReceivedMessage = SpanMqMessage>(
+  handler: TransactionHandler<Message>,
+  options: TransactionalOptions,
+): (message: Message) => Promise<{ readonly later: number } | undefined> {
+  requireOptions("transactional", options);
+  const { table, scope } = options;
+  if (typeof handler !== "function")
+    throw invalidArgument("transactional needs a handler function");
+  if (typeof table !== "string" || !table)
+    throw invalidArgument("table is missing: pass transactional the name of an AuditTable");
+  if (scope !== undefined && (typeof scope !== "string" || !scope))
+    throw invalidArgument('scope must be a name for this handler, such as "billing"');
+  return createHandler(handler, options);
+}

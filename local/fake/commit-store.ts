@@ -1,0 +1,22 @@
+import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
+import type { Commit, CommitStore } from "../../client/transaction/store.ts";
+
+/** Keeps commits in memory. `apply` receives each commit's writes, and can throw to refuse them. */
+export function createMemoryCommitStore(
+  apply: (writes: readonly TransactWriteItem[]) => void,
+): CommitStore {
+  const commits = new Map<string, Commit>();
+  return {
+    read: async (key) => commits.get(key),
+    async commit(commit, writes) {
+      if (commits.has(commit.key)) throw new Error("the message has already committed");
+      apply(writes);
+      commits.set(commit.key, commit);
+    },
+    markSent: async (key) => void commits.set(key, { key }),
+    async *listPending(committedBy) {
+      for (const { key, pending } of commits.values())
+        if (pending && pending.committedAt <= committedBy) yield key;
+    },
+  };
+}

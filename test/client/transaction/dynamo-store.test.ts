@@ -1,0 +1,183 @@
+import { DynamoDBClient, type TransactWriteItem } from "@aws-sdk/client-dynamodb";
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Row } from "../../../aws/dynamodb/rows.ts";
+import { createConnection } from "../../../client/connection.ts";
+import {
+  connect,
+  type SpanMqMessage,
+  type Transaction,
+  transactional,
+} from "../../../client/index.ts";
+import { openOutbox, readPending, sendOutputs } from "../../../client/transaction/outbox.ts";
+import { FakeBroker } from "../fake-broker.ts";
+import { startStubAws, stubBroker } from "../stub-aws.ts";
+
+interface Input {
+  readonly TransactItems?: TransactWriteItem[];
+  readonly IndexName?: string;
+  readonly Item?: Row;
+}
+
+const message = { id: "m1", destination: "queue://payments" } as SpanMqMessage;
+const env = {
+  AWS_REGION: "eu-west-1",
+  AWS_ACCESS_KEY_ID: "test",
+  AWS_SECRET_ACCESS_KEY: "test",
+  AWS_ENDPOINT_URL: "http://127.0.0.1:1",
+};
+const now = Date.UTC(2030, 0);
+
+function pay(tx: Transaction): void {
+  tx.write({ Delete: { TableName: "bills", Key: { id: { S: "a" } }, ConditionExpression: "c" } });
+  tx.send("invoices", "invoice");
+}
+
+function cancelled(...codes: string[]): Error {
+  return Object.assign(new Error("cancelled"), {
+    CancellationReasons: codes.map((Code) => ({ Code })),
+  });
+}
+
+function named(name: string): Error {
+  return Object.assign(new Error(name), { name });
+}
+
+/** A real connection, and a scripted table with room for one row. */
+function setUp(run = pay) {
+  vi.useFakeTimers({ now, toFake: ["Date", "setInterval", "clearInterval"] });
+  const table = {
+    row: undefined as Row | undefined,
+    beforeCommit: vi.fn(),
+    afterCommit: vi.fn(),
+    onScan: vi.fn(),
+  };
+  async function answer({ input }: { readonly input: Input }): Promise<object> {
+    if (input.IndexName) table.onScan();
+    if (input.Item) table.row = input.Item;
+    if (input.TransactItems) {
+      await table.beforeCommit();
+      table.row = input.TransactItems.at(-1)?.Put?.Item;
+      await table.afterCommit();
+    }
+    return { Item: table.row, Items: table.row?.pendingSince ? [table.row] : [] };
+  }
+  const spy = vi.spyOn(DynamoDBClient.prototype, "send").mockImplementation(answer as never);
+  onTestFinished(() => {
+    spy.mockRestore();
+    vi.useRealTimers();
+  });
+  const broker = new FakeBroker();
+  const context = { ...broker.context, awsOptions: { env }, disconnected: broker.shutdown.signal };
+  const connection = createConnection(context);
+  const handler = transactional((_, tx) => run(tx), { table: "once", connection });
+  const handle = () => handler(message);
+  async function leavePending(): Promise<void> {
+    vi.spyOn(connection, "send").mockRejectedValueOnce(new Error("throttled"));
+    await expect(handle()).rejects.toMatchObject({ code: "OUTPUTS_PENDING" });
+  }
+  return { table, broker, connection, handle, leavePending };
+}
+
+test.for<[string, Error, string]>([
+  ["a failed condition", cancelled("ConditionalCheckFailed", "None"), "CONDITION_FAILED"],
+  ["an item that grows too large", cancelled("ValidationError", "None"), "TRANSACTION_REFUSED"],
+  ["an invalid request", named("ValidationException"), "TRANSACTION_REFUSED"],
+  ["a denial", named("AccessDeniedException"), "STORE_UNAVAILABLE"],
+  ["a timeout", named("TimeoutError"), "STORE_UNAVAILABLE"],
+])("fails and sends nothing after %s", async ([, error, code]) => {
+  const { table, broker, handle } = setUp();
+  table.beforeCommit.mockRejectedValue(error);
+  await expect(handle()).rejects.toMatchObject({ code });
+  expect(broker.sent).toEqual([]);
+});
+
+test.for([
+  ["a conflict", "beforeCommit", cancelled("TransactionConflict", "None")],
+  ["a lost response", "afterCommit", named("TimeoutError")],
+  ["a duplicate's failed condition", "afterCommit", cancelled("ConditionalCheckFailed", "None")],
+] as const)("commits once and sends after %s", async ([, step, error]) => {
+  const { table, broker, handle } = setUp();
+  table[step].mockRejectedValueOnce(error);
+  await handle();
+  expect(table.afterCommit).toHaveBeenCalledOnce();
+  expect(broker.sentBodies).toEqual(["invoice"]);
+  expect(table.row).toEqual({
+    claim: { S: "tx|bfef8d63dd307ceff1eff2f42ca3388b97937472d64be4c4c8c586f7c0de238e" },
+    expires: { N: `${now / 1_000 + 15 * 86_400}` },
+  });
+});
+
+test("sends a stored output an hour later as a send at the commit would have", async () => {
+  const body = Uint8Array.of(0, 255);
+  const properties = { long: 2n ** 60n, nan: Number.NaN, zero: -0, none: null, int: 1 };
+  const options = { properties, timeToLive: 90_000, deduplicationId: "d", type: "t" };
+  const { broker, connection, handle, leavePending } = setUp((tx) =>
+    tx.send("q", body, { ...options, delayMs: 60_000 }),
+  );
+  await connection.send("q", body, { ...options, deliverAt: now + 60_000 });
+  await leavePending();
+  vi.setSystemTime(now + 3_600_000);
+  await handle();
+  expect(broker.sent[1]).toEqual(broker.sent[0]);
+});
+
+test("keeps and reports outputs whose message never returns, until they are sent", async () => {
+  const { table, broker, connection, leavePending } = setUp();
+  await leavePending();
+  expect(table.row).not.toHaveProperty("expires");
+  await vi.advanceTimersByTimeAsync(299_000);
+  expect(broker.problems).toEqual([]);
+  await vi.advanceTimersByTimeAsync(30_000);
+  const outbox = openOutbox(connection, "once");
+  for await (const commit of readPending(outbox)) await sendOutputs(outbox, commit);
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(broker.problems).toMatchObject([
+    { code: "OUTPUTS_PENDING", message: expect.stringContaining("outbox send --table once") },
+  ]);
+  expect(broker.sentBodies).toEqual(["invoice"]);
+  broker.shutdown.abort();
+  table.onScan.mockClear();
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(table.onScan).not.toHaveBeenCalled();
+});
+
+test("reports a failed check for pending outputs, and still handles the message", async () => {
+  const { table, broker, handle } = setUp();
+  table.onScan.mockImplementation(() => {
+    throw named("AccessDeniedException");
+  });
+  await handle();
+  expect(broker.problems).toMatchObject([{ code: "STORE_UNAVAILABLE" }]);
+  expect(broker.sentBodies).toEqual(["invoice"]);
+});
+
+test("leaves outputs to the broker through which they committed", async () => {
+  const { broker, handle, leavePending } = setUp();
+  await leavePending();
+  Object.assign(broker.context.config, { broker: "b" });
+  await expect(handle()).rejects.toThrow(/another broker.*--broker a$/);
+  expect(broker.sent).toEqual([]);
+});
+
+test.for([
+  ["undeclared.fifo", "DESTINATION_NOT_FOUND"],
+  ["unaudited", "INVALID_ARGUMENT"],
+] as const)("refuses an output for %s before the commit", async ([queue, code]) => {
+  const { table, broker, handle } = setUp((tx) => tx.send(queue, ""));
+  const destinationPolicies = [{ destination: "queue://unaudited", enableAudit: false }];
+  Object.assign(broker.context.config, { destinationPolicies });
+  await expect(handle()).rejects.toMatchObject({ code });
+  expect(table.row).toBeUndefined();
+});
+
+test("refuses a failover connection", async () => {
+  const { port } = await startStubAws();
+  const { network, ...broker } = stubBroker;
+  const connection = await connect({
+    network,
+    brokers: [broker],
+    env: { ...env, AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` },
+  });
+  onTestFinished(() => connection.close());
+  expect(() => transactional(() => {}, { table: "once", connection })).toThrow("failover");
+});
