@@ -1,4 +1,4 @@
-import type { Agent as HttpAgent, ProxyEnv } from "node:http";
+import type { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import type { Socket } from "node:net";
 import { http } from "./node-http.ts";
@@ -26,7 +26,7 @@ export interface ConnectionPool {
  * Creates the keep-alive agents of one SDK client. They have no socket limit, because the SDK
  * counts the wait for a socket against its timeouts. The call queue limits concurrency instead.
  */
-export function createConnectionPool(proxyEnv?: ProxyEnv): ConnectionPool {
+export function createConnectionPool(proxyEnv?: NodeJS.ProcessEnv): ConnectionPool {
   const options = { keepAlive: true, autoSelectFamilyAttemptTimeout: addressTimeoutMs, proxyEnv };
   const httpAgent = new http.Agent(options);
   const httpsAgent = new HttpsAgent(options);

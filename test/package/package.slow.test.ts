@@ -18,6 +18,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { type BuildOptions, build, transform } from "esbuild";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
 import { network, oldestNode, synth } from "./support/fixtures.ts";
 import { Project } from "./support/project.ts";
 import { createRelease, type Release } from "./support/release.ts";
@@ -191,6 +192,24 @@ describe("that project with the CDK", () => {
     expect(modules).toContain("client.js");
     project.write("load-all.mjs", modules.map((name) => `import "${folder}/${name}";`).join("\n"));
     await expect(project.run(["node", "load-all.mjs"])).resolves.toBe("");
+  });
+
+  test("compiles every entry point in both module formats with the oldest supported types", async () => {
+    const tools = new Project(join(workspace, "oldest types"));
+    tools.write("package.json", { private: true });
+    await tools.install("typescript@5.9", "@types/node@20");
+    const imports = Object.keys(manifest.exports)
+      .filter((path) => !path.endsWith(".json"))
+      .map((path, index) => `export * as entry${index} from "spanmq${path.slice(1)}";`);
+    const files = ["entries.mts", "entries.cts"];
+    for (const file of files) project.write(file, imports.join("\n"));
+    project.addProgram("typed-client.ts.txt", "typed.mts");
+    const tsc = tools.path("node_modules/typescript/bin/tsc");
+    const flags = ["--strict", "--noEmit", "--module", "nodenext", "--target", "es2022"];
+    const types = ["--types", "node", "--typeRoots", tools.path("node_modules/@types")];
+    expect(
+      await project.run([process.execPath, tsc, ...flags, ...types, ...files, "typed.mts"]),
+    ).toBe("");
   });
 
   test("synthesises the app of spanmq init without esbuild or a lock file", async () => {
