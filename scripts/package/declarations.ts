@@ -10,20 +10,32 @@ const relativeImport = /((?:from |import ?\(?)")(\.[^"]+)\.ts"/g;
 /** Writes the declarations that the entry points reach, once for each module format. */
 export async function buildDeclarations(): Promise<void> {
   await emitDeclarations();
-  const reachable = new Set<string>();
+  const roots: string[] = [];
   for (const [name, source] of Object.entries(libraryEntries)) {
     const module = source.replace(/\.ts$/, "");
-    reachable.add(module);
+    roots.push(module);
     await writeDeclaration(name, `export * from "./types/${module}.js";\n`);
   }
+  for (const [module, text] of Object.entries(await readReachable(emitFolder, roots)))
+    await writeDeclaration(join("types", module), text);
+  await rm(emitFolder, { recursive: true });
+}
+
+/** Returns the declarations of `roots` and of all that they import, by path without an extension. */
+export async function readReachable(
+  folder: string,
+  roots: readonly string[],
+): Promise<Record<string, string>> {
+  const texts: Record<string, string> = {};
+  const reachable = new Set(roots);
   // The loop also visits the modules that it adds.
   for (const module of reachable) {
-    const text = await readFile(join(emitFolder, `${module}.d.ts`), "utf8");
+    const text = await readFile(join(folder, `${module}.d.ts`), "utf8");
     for (const [, , imported = ""] of text.matchAll(relativeImport))
       reachable.add(join(dirname(module), imported));
-    await writeDeclaration(join("types", module), text.replaceAll(relativeImport, '$1$2.js"'));
+    texts[module] = text.replaceAll(relativeImport, '$1$2.js"');
   }
-  await rm(emitFolder, { recursive: true });
+  return texts;
 }
 
 /** Skips type checking, which `npm run types` does. */

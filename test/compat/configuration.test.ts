@@ -1,20 +1,24 @@
 import { describe, expect, test } from "vitest";
 import type { Network } from "../../infra/index.ts";
-import { releases } from "../support/release.ts";
+import { listVersionsSince, releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readEveryKey } from "./support/configuration.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { laterKeys } from "./support/later-keys.ts";
 import { keysSince03 } from "./support/since-0.3/keys.ts";
+import { keysSince04 } from "./support/since-0.4/keys.ts";
 
-describe.each([
-  { version: "0.1", fixture: "configuration", input: undefined },
-  { version: "0.2", fixture: "configuration", input: undefined },
-  { version: "0.2", fixture: "later-configuration", input: laterKeys },
-  { version: "0.3", fixture: "configuration", input: undefined },
-  { version: "0.3", fixture: "later-configuration", input: laterKeys },
-  { version: "0.3", fixture: "0.3-configuration", input: keysSince03 },
-] as const)("$fixture of $version", ({ version, fixture, input }) => {
+const networks = [
+  { since: "0.1", fixture: "configuration", input: undefined },
+  { since: "0.2", fixture: "later-configuration", input: laterKeys },
+  { since: "0.3", fixture: "0.3-configuration", input: keysSince03 },
+  { since: "0.4", fixture: "0.4-configuration", input: keysSince04 },
+] as const;
+const cases = networks.flatMap((network) =>
+  listVersionsSince(network.since).map((version) => ({ ...network, version })),
+);
+
+describe.each(cases)("$fixture of $version", ({ version, fixture, input }) => {
   const { warnings, ...released } = readFixture<Network>(releases[version], fixture);
 
   test("every key has the same effect", async () => {

@@ -2,46 +2,50 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { extractRelease, releases, type Version } from "../support/release.ts";
+import { findBreaks } from "./support/api/breaks.ts";
+import { emitDeclarations } from "./support/api/declarations.ts";
 import { readCommands } from "./support/commands.ts";
+import { Compiler } from "./support/compiler.ts";
 import { readEveryKey } from "./support/configuration.ts";
-import { formatCommits, writeFixture } from "./support/fixtures.ts";
+import { formatCommits, readFixture, writeFixture } from "./support/fixtures.ts";
+import { readJsonOutput } from "./support/json-output.ts";
 import { laterKeys } from "./support/later-keys.ts";
 import { runLaterReadScenario } from "./support/later-read-scenario.ts";
 import { runLaterWriteScenario } from "./support/later-write-scenario.ts";
 import { readMetricNames } from "./support/metric-names.ts";
-import { readPublicTypes } from "./support/public-types.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
 import { synthesiseResources } from "./support/resources.ts";
+import { type Scenario, writeScenario } from "./support/scenario.ts";
+import { scenariosByVersion } from "./support/scenarios.ts";
 import { keysSince03 } from "./support/since-0.3/keys.ts";
 import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
-import { type Scenario, writeScenario } from "./support/since-0.3/scenario.ts";
-import { scenariosSince03 } from "./support/since-0.3/scenarios.ts";
-import { readStoredTypes, readStoredTypesSince03 } from "./support/stored-types.ts";
+import { keysSince04 } from "./support/since-0.4/keys.ts";
+import {
+  readStoredTypes,
+  readStoredTypesSince03,
+  readStoredTypesSince04,
+} from "./support/stored-types.ts";
 import { directDeliveryConfiguration, runWriteScenario } from "./support/write-scenario.ts";
 
 /** Runs the code in `checkout`, and returns fixtures by name. */
 type Generator = (checkout: string) => Promise<Record<string, unknown>>;
 
 const generatorsByCommit: Record<string, Record<string, Generator>> = {
-  [releases["0.1"]]: { names: generateFirstNames, state: generateState },
+  [releases["0.1"]]: {
+    names: (checkout) => generateNames(checkout, "0.1"),
+    api: async (checkout) => ({ declarations: await emitDeclarations(checkout) }),
+    state: generateState,
+  },
   [formatCommits[2]]: { state: generateReadableState },
   [formatCommits[3]]: { state: generateReadableState, "later-state": generateReadableLaterState },
   [releases["0.2"]]: {
-    names: (checkout) => generateLaterNames(checkout, "0.2"),
+    names: (checkout) => generateNames(checkout, "0.2"),
+    api: generateApi,
     state: generateState,
     "later-state": generateLaterState,
   },
-  [releases["0.3"]]: {
-    names: generateNamesSince03,
-    state: generateStateSince03,
-    "later-state": generateLaterState,
-    ...Object.fromEntries(
-      scenariosSince03.map((scenario) => [
-        scenario.name,
-        (checkout: string) => generateScenario(checkout, scenario),
-      ]),
-    ),
-  },
+  [releases["0.3"]]: { ...listPartsSince03("0.3"), "shipped-breaks": generateShippedBreaks },
+  [releases["0.4"]]: listPartsSince03("0.4"),
 };
 
 const [commit = "", part = ""] = process.argv.slice(2);
@@ -64,32 +68,50 @@ try {
   rmSync(folder, { recursive: true });
 }
 
-async function generateFirstNames(checkout: string): ReturnType<Generator> {
+function listPartsSince03(version: Version): Record<string, Generator> {
+  const parts: Record<string, Generator> = {
+    names: (checkout) => generateNames(checkout, version),
+    api: generateApi,
+    state: generateStateSince03,
+    "later-state": generateLaterState,
+  };
+  for (const scenario of scenariosByVersion[version])
+    parts[scenario.name] = (checkout) => generateScenario(checkout, scenario);
+  return parts;
+}
+
+async function generateNames(checkout: string, version: Version): ReturnType<Generator> {
+  const fixtures: Record<string, unknown> = {};
+  fixtures.resources = await synthesiseResources(checkout, version);
+  fixtures.configuration = await readEveryKey(checkout);
+  if (version === "0.1") return fixtures;
+  fixtures["later-configuration"] = await readEveryKey(checkout, laterKeys);
+  fixtures.commands = await readCommands(checkout);
+  fixtures["stored-types"] = readStoredTypes(checkout);
+  fixtures["metric-names"] = await readMetricNames(checkout);
+  if (version === "0.2") return fixtures;
+  fixtures["0.3-configuration"] = await readEveryKey(checkout, keysSince03);
+  fixtures["0.3-stored-types"] = readStoredTypesSince03(checkout);
+  fixtures["0.3-metric-names"] = await readMetricNamesSince03(checkout);
+  if (version === "0.3") return fixtures;
+  fixtures["0.4-configuration"] = await readEveryKey(checkout, keysSince04);
+  fixtures["0.4-stored-types"] = readStoredTypesSince04(checkout);
+  return fixtures;
+}
+
+async function generateApi(checkout: string): ReturnType<Generator> {
   return {
-    resources: await synthesiseResources(checkout, "0.1"),
-    configuration: await readEveryKey(checkout),
+    declarations: await emitDeclarations(checkout),
+    "json-output": readJsonOutput(checkout),
   };
 }
 
-async function generateLaterNames(checkout: string, version: Version): ReturnType<Generator> {
-  return {
-    resources: await synthesiseResources(checkout, version),
-    configuration: await readEveryKey(checkout),
-    "later-configuration": await readEveryKey(checkout, laterKeys),
-    "public-types": await readPublicTypes(checkout),
-    commands: await readCommands(checkout),
-    "stored-types": readStoredTypes(checkout),
-    "metric-names": await readMetricNames(checkout),
-  };
-}
-
-async function generateNamesSince03(checkout: string): ReturnType<Generator> {
-  return {
-    ...(await generateLaterNames(checkout, "0.3")),
-    "0.3-configuration": await readEveryKey(checkout, keysSince03),
-    "0.3-stored-types": readStoredTypesSince03(checkout),
-    "0.3-metric-names": await readMetricNamesSince03(checkout),
-  };
+async function generateShippedBreaks(checkout: string): ReturnType<Generator> {
+  using compiler = new Compiler();
+  const declarations = await emitDeclarations(checkout);
+  const listBreaks = (version: Version) =>
+    Object.keys(findBreaks(compiler, readFixture(releases[version], "declarations"), declarations));
+  return { "shipped-breaks": { "0.1": listBreaks("0.1"), "0.2": listBreaks("0.2") } };
 }
 
 async function generateState(checkout: string): ReturnType<Generator> {

@@ -1,18 +1,27 @@
-// The scenarios write only the common fields and values. These tests cover the others.
+// The scenarios write only the common fields and values. These tests cover the others, and the CLI.
 import { beforeAll, describe, expect, test } from "vitest";
-import { releases } from "../support/release.ts";
+import { listVersionsSince, releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
+import { readCommands } from "./support/commands.ts";
 import { readFixture } from "./support/fixtures.ts";
+import { readJsonOutput } from "./support/json-output.ts";
 import { readMetricNames } from "./support/metric-names.ts";
 import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
-import { readStoredTypes, readStoredTypesSince03 } from "./support/stored-types.ts";
+import {
+  readStoredTypes,
+  readStoredTypesSince03,
+  readStoredTypesSince04,
+} from "./support/stored-types.ts";
 import { listRemoved, type Surface } from "./support/surface.ts";
 
 describe.each([
-  { fixture: "stored-types", read: readStoredTypes, versions: ["0.2", "0.3"] },
-  { fixture: "metric-names", read: readMetricNames, versions: ["0.2", "0.3"] },
-  { fixture: "0.3-stored-types", read: readStoredTypesSince03, versions: ["0.3"] },
-  { fixture: "0.3-metric-names", read: readMetricNamesSince03, versions: ["0.3"] },
+  { fixture: "commands", read: readCommands, versions: listVersionsSince("0.2") },
+  { fixture: "json-output", read: readJsonOutput, versions: listVersionsSince("0.2") },
+  { fixture: "stored-types", read: readStoredTypes, versions: listVersionsSince("0.2") },
+  { fixture: "metric-names", read: readMetricNames, versions: listVersionsSince("0.2") },
+  { fixture: "0.3-stored-types", read: readStoredTypesSince03, versions: listVersionsSince("0.3") },
+  { fixture: "0.3-metric-names", read: readMetricNamesSince03, versions: listVersionsSince("0.3") },
+  { fixture: "0.4-stored-types", read: readStoredTypesSince04, versions: listVersionsSince("0.4") },
 ] as const)("$fixture", ({ fixture, read, versions }) => {
   let current: Record<string, Surface>;
   beforeAll(async () => {

@@ -7,7 +7,7 @@ import { type ResourcesByStack, synthesiseResources } from "./support/resources.
 let current: ResourcesByStack;
 
 beforeAll(async () => {
-  current = await synthesiseResources(currentCheckout, "0.3");
+  current = await synthesiseResources(currentCheckout, "0.4");
 });
 
 describe.each(Object.entries(releases))("since %s", (_version, commit) => {

@@ -1,12 +1,9 @@
 import { describe } from "vitest";
-import { releases } from "../support/release.ts";
+import { listVersionsSince, releases } from "../support/release.ts";
 import { testLaterStoredState, testStoredState } from "./support/stored-state-suite.ts";
 
-// CI reads the state of the latest release. `earlier-formats` reads that of the others.
-describe("reading state that 0.3 stored", () => {
-  testStoredState(releases["0.3"]);
-});
-
-describe("reading the formats of 0.2 as 0.3 stored them", () => {
-  testLaterStoredState(releases["0.3"]);
+// `earlier-formats` reads the state of the other releases.
+describe.for(listVersionsSince("0.3"))("reading state that %s stored", (version) => {
+  describe("in the formats of 0.1", () => testStoredState(releases[version]));
+  describe("in the formats of 0.2", () => testLaterStoredState(releases[version]));
 });

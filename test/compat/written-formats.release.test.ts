@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { releases } from "../support/release.ts";
+import { listVersionsSince, releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { runLaterWriteScenario } from "./support/later-write-scenario.ts";
@@ -13,9 +13,13 @@ describe.each([
   {
     fixture: "written-formats",
     run: (checkout: string) => runWriteScenario(checkout, directDeliveryConfiguration),
-    versions: ["0.1", "0.2", "0.3"],
+    versions: listVersionsSince("0.1"),
   },
-  { fixture: "later-written-formats", run: runLaterWriteScenario, versions: ["0.2", "0.3"] },
+  {
+    fixture: "later-written-formats",
+    run: runLaterWriteScenario,
+    versions: listVersionsSince("0.2"),
+  },
 ] as const)("$fixture", ({ fixture, run, versions }) => {
   let current: WriteResult["formats"];
   beforeAll(async () => {

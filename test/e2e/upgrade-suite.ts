@@ -23,7 +23,13 @@ import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { startTraffic } from "../support/e2e/traffic.ts";
 import { shortenVisibility } from "../support/e2e/visibility.ts";
-import { extractRelease, hasCommit, releases, type Version } from "../support/release.ts";
+import {
+  extractRelease,
+  hasCommit,
+  listVersionsSince,
+  releases,
+  type Version,
+} from "../support/release.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
 
 const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
@@ -57,6 +63,7 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
     for (const queue of ["declared", "late"]) await broker.send(queue, `waiting in ${queue}`);
   await expect.poll(() => us.listSubscriptions("ordered.fifo"), polling).not.toEqual([]);
   if (isAtLeast03(version)) await storeScheduledAndCopy(cloud, us, eu);
+  if (hasHomes(version)) await us.sendInOrder("homed.fifo", "released");
   await us.setFifoFeedEnabled(false);
   for (const body of fifoBacklog) await us.publishInOrder("ordered.fifo", body);
   const traffic = startTraffic({
@@ -77,6 +84,7 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
   for (const broker of ["us", "eu"]) {
     await cloud.deployStack(upgrade, `spanmq-up-${broker}`);
     if (broker === "us") await us.publishInOrder("ordered.fifo", "after");
+    if (hasHomes(version)) await us.sendInOrder("homed.fifo", `${broker} upgraded`);
     await expectNewMessagesToArrive();
   }
   await us.setFifoFeedEnabled(true);
@@ -94,6 +102,7 @@ export async function upgradeUnderTraffic(version: Version, context: TestContext
       await expect.poll(() => broker.receive(queue), polling).toEqual([`waiting in ${queue}`]);
     expect(await broker.isProtected()).toBe(true);
   }
+  if (hasHomes(version)) await expectOrderAtHome(eu);
   if (isAtLeast03(version)) await expectScheduledAndCopy(cloud, eu);
 }
 
@@ -102,6 +111,12 @@ function configureNetwork(version: Version, stage: "before" | "after"): NetworkI
   const common = { queues: ["declared"], topics: ["prices", "ordered.fifo"], subscriptionGrace: 0 };
   return {
     network: "up",
+    ...(hasHomes(version) && {
+      defaults: {
+        queues: ["homed.fifo"],
+        destinationPolicies: [{ destination: "queue://homed.fifo", home: "eu" }],
+      },
+    }),
     brokers: {
       us: {
         ...common,
@@ -136,6 +151,18 @@ function configureNetwork(version: Version, stage: "before" | "after"): NetworkI
 /** Version 0.3 added standbys, scheduled messages and a feed queue for each FIFO topic. */
 function isAtLeast03(version: Version): boolean {
   return version !== "0.1" && version !== "0.2";
+}
+
+function hasHomes(version: Version): boolean {
+  return listVersionsSince("0.4").includes(version);
+}
+
+async function expectOrderAtHome(home: Broker): Promise<void> {
+  const bodies: string[] = [];
+  await expect
+    .poll(async () => bodies.push(...(await home.receive("homed.fifo"))), polling)
+    .toBeGreaterThan(2);
+  expect(bodies).toEqual(["released", "us upgraded", "eu upgraded"]);
 }
 
 /** Leaves a scheduled message in the table of us, and a folded copy in the journal at eu. */
@@ -207,6 +234,16 @@ function openBroker(cloud: Cloud, id: keyof typeof regions, version: Version) {
               { DataType: "String", StringValue },
             ]),
           ),
+        }),
+      ),
+    sendInOrder: (queue: string, MessageBody: string) =>
+      sqs.send(
+        new SendMessageCommand({
+          QueueUrl: names.queueUrl(`${names.ingressQueue}.fifo`),
+          MessageBody,
+          MessageAttributes: { destination: { DataType: "String", StringValue: queue } },
+          MessageGroupId: "group",
+          MessageDeduplicationId: sha256(MessageBody),
         }),
       ),
     publish: (topic: string, Message: string) =>

@@ -16,8 +16,8 @@ import {
   resourceArn,
   takeAll,
 } from "../compat/support/queues.ts";
-import { readScenario, writeScenario } from "../compat/support/since-0.3/scenario.ts";
-import { scenariosSince03 } from "../compat/support/since-0.3/scenarios.ts";
+import { readScenario, writeScenario } from "../compat/support/scenario.ts";
+import { scenariosByVersion } from "../compat/support/scenarios.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "../compat/support/snapshot.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
 import { extractRelease, hasCommit, releases, type Version } from "../support/release.ts";
@@ -101,9 +101,9 @@ export function testMixedVersions(version: Version): void {
     },
   );
 
-  if (version === "0.1" || version === "0.2") return;
+  if (scenariosByVersion[version].length === 0) return;
   describe.for(brokers)("while %s and its clients run the release", (released) => {
-    test.for(scenariosSince03)("$claim", async (scenario, { skip }) => {
+    test.for(scenariosByVersion[version])("$claim", async (scenario, { skip }) => {
       skip(!hasHistory, `The git history does not contain the release, commit ${release}.`);
       const checkouts = {
         checkout: currentCheckout,

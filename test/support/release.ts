@@ -3,11 +3,22 @@ import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 
 /** The commit of each released version. */
-export const releases = { "0.1": "192ffa0", "0.2": "0c147ab", "0.3": "0703ea8b" } as const;
+export const releases = {
+  "0.1": "192ffa0",
+  "0.2": "0c147ab",
+  "0.3": "0703ea8b",
+  "0.4": "ddcf7073",
+} as const;
 
 export type Version = keyof typeof releases;
 
 const cwd = join(import.meta.dirname, "../..");
+
+/** Lists a release and all later ones. */
+export function listVersionsSince(first: Version): Version[] {
+  const versions = Object.keys(releases) as Version[];
+  return versions.slice(versions.indexOf(first));
+}
 
 /** False in a shallow clone. */
 export function hasCommit(commit: string): boolean {

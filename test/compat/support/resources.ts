@@ -5,6 +5,7 @@ import type { Version } from "../../support/release.ts";
 import { importFrom, requireCdk } from "./checkout.ts";
 import { laterKeys } from "./later-keys.ts";
 import { keysSince03 } from "./since-0.3/keys.ts";
+import { keysSince04 } from "./since-0.4/keys.ts";
 import { synthesiseApp } from "./stacks.ts";
 
 /** Stack name to logical id to the properties that identify the resource. */
@@ -101,7 +102,9 @@ export async function synthesiseResources(
     if (version === "0.1") return;
     await addLaterStacks(checkout, app);
     if (version === "0.2") return;
-    await addStacksSince03(checkout, app);
+    await addNetworkWithFunctions(checkout, app, keysSince03, "ThirdApplication");
+    if (version === "0.3") return;
+    await addNetworkWithFunctions(checkout, app, keysSince04, "FourthApplication");
   });
   for (const { name, template } of synthesised) {
     const resources = Object.entries<Resource>(template.Resources);
@@ -159,12 +162,17 @@ async function addLaterStacks(checkout: string, app: App): Promise<void> {
   });
 }
 
-async function addStacksSince03(checkout: string, app: App): Promise<void> {
+async function addNetworkWithFunctions(
+  checkout: string,
+  app: App,
+  input: NetworkInput,
+  stackName: string,
+): Promise<void> {
   const { Stack, aws_lambda: lambda } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  const brokers = infra.buildNetwork(app, infra.readNetwork(keysSince03));
+  const brokers = infra.buildNetwork(app, infra.readNetwork(input));
   const us = brokers.find(({ broker }) => broker === "us");
-  const stack = new Stack(app, "ThirdApplication", {
+  const stack = new Stack(app, stackName, {
     env: { region: "us-east-1", account: "111111111111" },
   });
   const props = {

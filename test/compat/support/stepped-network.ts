@@ -7,7 +7,7 @@ import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { PutParameterCommand } from "@aws-sdk/client-ssm";
 import type { SQSBatchResponse } from "aws-lambda";
 import type { Admin } from "../../../admin/index.ts";
-import type { Connection, ConnectOptions } from "../../../client/index.ts";
+import type { Connection, ConnectOptions, SpanMqConnection } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import type { Runtime } from "../../../local/runtime.ts";
 import { getFunctionAccessKey } from "../../../local/services/function-key.ts";
@@ -148,7 +148,7 @@ export class SteppedNetwork {
   async connect(
     broker: Broker,
     { checkout = this.#checkoutOf(broker), ...options }: ClientOptions = {},
-  ): Promise<Connection> {
+  ): Promise<SpanMqConnection> {
     const { connect } = await importFrom(checkout, "client/index.ts");
     const env = {
       ...this.environment(broker),

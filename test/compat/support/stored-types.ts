@@ -1,5 +1,7 @@
+import { join } from "node:path";
+import { Compiler, listExportedTypes } from "./compiler.ts";
+import { describeData } from "./data-shape.ts";
 import type { Surface } from "./surface.ts";
-import { TypeReader } from "./type-reader.ts";
 
 /** The type that defines each stored or logged format. Update an entry when its type moves. */
 type Definitions = Record<string, readonly [file: string, name: string]>;
@@ -28,6 +30,10 @@ const definitionsSince03: Definitions = {
   "job requests": ["core/standby/jobs.ts", "JobRequest"],
 };
 
+const definitionsSince04: Definitions = {
+  "journal subscriptions": ["core/standby/subscriptions.ts", "KnownSubscriptions"],
+};
+
 /** Describes every field and value that a format can have, however rarely it is written. */
 export function readStoredTypes(checkout: string): Record<string, Surface> {
   return readTypes(checkout, definitions);
@@ -37,20 +43,20 @@ export function readStoredTypesSince03(checkout: string): Record<string, Surface
   return readTypes(checkout, definitionsSince03);
 }
 
+export function readStoredTypesSince04(checkout: string): Record<string, Surface> {
+  return readTypes(checkout, definitionsSince04);
+}
+
 function readTypes(checkout: string, types: Definitions): Record<string, Surface> {
-  const files = Object.values(types).map(([file]) => file);
-  return TypeReader.run(checkout, files, (reader) => {
-    const symbols = Object.entries(types).map(([format, [file, name]]) => {
-      const symbol = reader.listExports(file).get(name);
-      if (!symbol) throw new Error(`${file} does not export ${name}. Update its definition.`);
-      reader.nameType(format, symbol);
-      return { format, symbol };
-    });
-    const formats: Record<string, Surface> = {};
-    for (const { format, symbol } of symbols) {
-      formats[format] = {};
-      reader.describeType(formats[format], "", symbol);
-    }
-    return formats;
+  using compiler = new Compiler();
+  const project = compiler.open(Object.values(types).map(([file]) => join(checkout, file)));
+  const formats = Object.entries(types).map(([format, [file, name]]) => {
+    const symbol = listExportedTypes(project, join(checkout, file)).get(name);
+    if (!symbol) throw new Error(`${file} does not export ${name}. Update its definition.`);
+    return { format, type: project.checker.getDeclaredTypeOfSymbol(symbol) };
   });
+  const names = new Map(formats.map(({ format, type }) => [type.id, format]));
+  return Object.fromEntries(
+    formats.map(({ format, type }) => [format, describeData(project.checker, [type], names)]),
+  );
 }

@@ -1,9 +1,9 @@
 import { expect } from "vitest";
-import { type Broker, listQueues, queueUrl, takeAll } from "../queues.ts";
+import { configurePair } from "../pair.ts";
+import { listQueues } from "../queues.ts";
+import { type Scenario, type SentIds, takeBodies } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 import { listControlEvents } from "../written-formats.ts";
-import { configurePair } from "./network.ts";
-import type { Scenario, SentIds } from "./scenario.ts";
 
 const queue = "orders.fifo";
 const inOrder = { groupId: "group" };
@@ -71,13 +71,4 @@ async function runWithTick(network: SteppedNetwork): Promise<void> {
   network.advanceClock(30_000);
   await network.tick();
   await network.runFor(16);
-}
-
-async function takeBodies(
-  network: SteppedNetwork,
-  broker: Broker,
-  name: string,
-): Promise<unknown[]> {
-  const messages = await takeAll(network.clients(broker).sqs, queueUrl(broker, name));
-  return messages.map(({ Body }) => Body);
 }

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { waitForEmptyQueues } from "../inbox.ts";
-import type { SteppedNetwork } from "../stepped-network.ts";
-import { configurePair } from "./network.ts";
+import { configurePair } from "../pair.ts";
 import {
   expectOriginalIds,
   listTexts,
@@ -10,7 +9,8 @@ import {
   type SentIds,
   startConsumers,
   upgradeBrokers,
-} from "./scenario.ts";
+} from "../scenario.ts";
+import type { SteppedNetwork } from "../stepped-network.ts";
 
 /** Each has one message, whose copy is folded. The name says where its receipt is. */
 const consumedQueues = ["orders.folded", "orders.segment", "orders.queued", "orders.upgraded"];

@@ -1,9 +1,9 @@
 import { expect } from "vitest";
 import { sha256 } from "../../../support/hash.ts";
 import { waitForEmptyQueues } from "../inbox.ts";
+import { configurePair } from "../pair.ts";
+import { type Scenario, type SentIds, startConsumers, upgradeBrokers } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
-import { configurePair } from "./network.ts";
-import { type Scenario, type SentIds, startConsumers, upgradeBrokers } from "./scenario.ts";
 
 const size = 1_100_000;
 /** One body for each encoding in S3. UTF-8 cannot hold a lone surrogate. */

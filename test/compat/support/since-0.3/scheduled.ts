@@ -1,7 +1,6 @@
 import { expect } from "vitest";
 import { waitForEmptyQueues } from "../inbox.ts";
-import type { SteppedNetwork } from "../stepped-network.ts";
-import { configurePair } from "./network.ts";
+import { configurePair } from "../pair.ts";
 import {
   expectOriginalIds,
   listTexts,
@@ -9,7 +8,8 @@ import {
   type SentIds,
   startConsumers,
   upgradeBrokers,
-} from "./scenario.ts";
+} from "../scenario.ts";
+import type { SteppedNetwork } from "../stepped-network.ts";
 
 const minuteMs = 60_000;
 /** A row holds 100,000 characters of a message. */

@@ -1,11 +1,11 @@
 import { expect } from "vitest";
-import type { ReceivedMessage } from "../../../../client/index.ts";
-import type { NetworkInput } from "../../../../infra/index.ts";
-import { collectInto, type Inbox } from "../inbox.ts";
-import { type Broker, brokers, queueUrl, takeAll } from "../queues.ts";
-import { restoreSnapshot, type Snapshot, takeSnapshot } from "../snapshot.ts";
-import { SteppedNetwork, type SteppedNetworkOptions } from "../stepped-network.ts";
-import { describeWrites } from "../written-formats.ts";
+import type { ReceivedMessage } from "../../../client/index.ts";
+import type { NetworkInput } from "../../../infra/index.ts";
+import { collectInto, type Inbox } from "./inbox.ts";
+import { type Broker, brokers, queueUrl, takeAll } from "./queues.ts";
+import { restoreSnapshot, type Snapshot, takeSnapshot } from "./snapshot.ts";
+import { SteppedNetwork, type SteppedNetworkOptions } from "./stepped-network.ts";
+import { describeWrites } from "./written-formats.ts";
 
 /** The id that `send` returned for each message, by a label that the scenario chooses. */
 export type SentIds = Record<string, string>;
@@ -100,4 +100,14 @@ export function listTexts(inbox: Inbox): Record<string, string[]> {
 /** Asserts that each message has the id that was recorded under its text. */
 export function expectOriginalIds(messages: readonly ReceivedMessage[], ids: SentIds): void {
   expect(messages.map(({ id }) => id)).toEqual(messages.map(({ text }) => ids[text]));
+}
+
+/** Empties a queue, as a plain consumer would. */
+export async function takeBodies(
+  network: SteppedNetwork,
+  broker: Broker,
+  name: string,
+): Promise<unknown[]> {
+  const messages = await takeAll(network.clients(broker).sqs, queueUrl(broker, name));
+  return messages.map(({ Body }) => Body);
 }

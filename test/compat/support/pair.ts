@@ -1,5 +1,5 @@
-import type { NetworkInput } from "../../../../infra/index.ts";
-import { account, regions } from "../queues.ts";
+import type { NetworkInput } from "../../../infra/index.ts";
+import { account, regions } from "./queues.ts";
 
 type BrokerKeys = Omit<NetworkInput["brokers"][string], "region">;
 

@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { listVersionsSince, releases } from "../support/release.ts";
+import { currentCheckout } from "./support/checkout.ts";
+import { readFixture } from "./support/fixtures.ts";
+import { writeScenario } from "./support/scenario.ts";
+import { scenariosByVersion } from "./support/scenarios.ts";
+
+const scenarios = [...new Set(Object.values(scenariosByVersion).flat())];
+
+test.for(scenarios)("the $name scenario writes what the releases wrote", async (scenario) => {
+  const { formats } = await writeScenario(scenario, { checkout: currentCheckout });
+  for (const version of listVersionsSince("0.3")) {
+    if (!scenariosByVersion[version].includes(scenario)) continue;
+    const released = readFixture<typeof formats>(releases[version], `${scenario.name}-formats`);
+    const missing = Object.entries(released).flatMap(([format, lines]) =>
+      lines.filter((line) => !formats[format]?.includes(line)).map((line) => `${format}: ${line}`),
+    );
+    expect.soft(missing, version).toEqual([]);
+  }
+});

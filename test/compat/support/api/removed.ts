@@ -1,0 +1,71 @@
+import { type Checker, SignatureKind, type Type, TypeFlags } from "typescript/unstable/sync";
+import { isFromLibrary, isLibraryClass } from "../compiler.ts";
+
+type Types = readonly (Type | undefined)[];
+
+/**
+ * Lists the members, parameters and codes that only `released` has. Assignability overlooks the loss
+ * of an optional one, but a program that names it no longer compiles.
+ */
+export function listRemovedNames(
+  checker: Checker,
+  path: string,
+  released: Types,
+  current: Types,
+  visited: Set<string>,
+): string[] {
+  const variants = listVariants(checker, current);
+  return listVariants(checker, released).flatMap((type) => {
+    const pair = `${type.id} ${variants.map(({ id }) => id)}`;
+    if (visited.has(pair) || variants.some(({ id }) => id === type.id)) return [];
+    visited.add(pair);
+    if (variants.some(({ flags }) => flags & (TypeFlags.Any | TypeFlags.Unknown))) return [];
+    if (
+      type.flags & TypeFlags.StringLiteral &&
+      !variants.some(({ flags }) => flags & TypeFlags.String)
+    )
+      return `${path} ${checker.typeToString(type)}`;
+    const related = variants.filter(
+      (other) => checker.isTypeAssignableTo(type, other) || checker.isTypeAssignableTo(other, type),
+    );
+    const kept = (related.length > 0 ? related : variants).flatMap((other) =>
+      listParts(checker, other),
+    );
+    return listParts(checker, type).flatMap(([step, part]) => {
+      const matches = kept.filter(([other]) => other === step).map(([, match]) => match);
+      return matches.length > 0
+        ? listRemovedNames(checker, path + step, [part], matches, visited)
+        : path + step;
+    });
+  });
+}
+
+function listVariants(checker: Checker, types: Types): Type[] {
+  return types.flatMap((type) => {
+    const bound =
+      type && type.flags & (TypeFlags.Instantiable | TypeFlags.Intersection)
+        ? checker.getBaseConstraintOfType(type)
+        : type;
+    return (bound?.isUnionType() ? bound.getTypes() : bound) ?? [];
+  });
+}
+
+function listParts(checker: Checker, type: Type): [step: string, Type | undefined][] {
+  if (!type.isObjectType() && !type.isIntersectionType()) return [];
+  if (type.isTypeReference() && (isLibraryClass(type.getSymbol()) || checker.isTupleType(type)))
+    return checker.getTypeArguments(type).map((argument, index) => [`<${index}>`, argument]);
+  const parts: ReturnType<typeof listParts> = checker
+    .getPropertiesOfType(type)
+    .map((member) => [
+      `.${member.name}`,
+      isFromLibrary(member) ? undefined : checker.getTypeOfSymbol(member),
+    ]);
+  for (const { valueType } of checker.getIndexInfosOfType(type)) parts.push([".*", valueType]);
+  for (const kind of [SignatureKind.Call, SignatureKind.Construct])
+    for (const signature of checker.getSignaturesOfType(type, kind)) {
+      parts.push(["()", checker.getReturnTypeOfSignature(signature)]);
+      for (const [index, parameter] of signature.getParameters().entries())
+        parts.push([`(${index})`, checker.getTypeOfSymbol(parameter)]);
+    }
+  return parts;
+}

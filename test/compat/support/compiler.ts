@@ -1,0 +1,75 @@
+import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  API,
+  type Project,
+  SymbolFlags,
+  type Symbol as TypeSymbol,
+} from "typescript/unstable/sync";
+import { currentCheckout } from "./checkout.ts";
+
+/** A TypeScript project in a temporary folder, with this checkout's options and dependencies. */
+export class Compiler {
+  readonly folder = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-types-")));
+  readonly #api = new API({ cwd: this.folder });
+  #configCount = 0;
+
+  constructor() {
+    symlinkSync(
+      join(currentCheckout, "node_modules"),
+      join(this.folder, "node_modules"),
+      "junction",
+    );
+    writeFileSync(join(this.folder, "package.json"), '{ "type": "module" }');
+  }
+
+  /** Writes a tsconfig file, and returns its path. */
+  configure(files: readonly string[], compilerOptions: object = {}): string {
+    const path = join(this.folder, `tsconfig.${this.#configCount++}.json`);
+    const base = join(currentCheckout, "tsconfig.json");
+    writeFileSync(path, JSON.stringify({ extends: base, compilerOptions, include: [], files }));
+    return path;
+  }
+
+  open(files: readonly string[]): Project {
+    const path = this.configure(files);
+    const project = this.#api.updateSnapshot({ openProjects: [path] }).getProject(path);
+    if (!project) throw new Error(`TypeScript could not open ${files.join(", ")}.`);
+    return project;
+  }
+
+  [Symbol.dispose](): void {
+    this.#api.close();
+    rmSync(this.folder, { recursive: true });
+  }
+}
+
+export function getModule({ checker, program }: Project, file: string): TypeSymbol {
+  const source = program.getSourceFile(file);
+  const module = source && checker.getSymbolAtLocation(source);
+  if (!module) throw new Error(`${file} is not a module. If it has moved, update its path.`);
+  return module;
+}
+
+export function listExportedTypes(project: Project, file: string): Map<string, TypeSymbol> {
+  const types = new Map<string, TypeSymbol>();
+  for (const symbol of project.checker.getExportsOfModule(getModule(project, file))) {
+    const target =
+      symbol.flags & SymbolFlags.Alias ? project.checker.getAliasedSymbol(symbol) : symbol;
+    if (target.flags & SymbolFlags.Type) types.set(symbol.name, target);
+  }
+  return types;
+}
+
+export function isFromLibrary({ declarations }: TypeSymbol): boolean {
+  return declarations.length > 0 && declarations.every(({ path }) => path.includes("node_modules"));
+}
+
+export function isLibraryClass(symbol: TypeSymbol | undefined): boolean {
+  return (
+    !!symbol &&
+    (symbol.flags & (SymbolFlags.Class | SymbolFlags.Interface)) !== 0 &&
+    isFromLibrary(symbol)
+  );
+}

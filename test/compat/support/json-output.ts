@@ -1,0 +1,65 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Node } from "typescript/unstable/ast";
+import { isCallExpression, isIdentifier } from "typescript/unstable/ast/is";
+import { Compiler } from "./compiler.ts";
+import { describeData } from "./data-shape.ts";
+import type { Surface } from "./surface.ts";
+
+/** The file that prints the `--json` output of each command. */
+const jsonCommands = {
+  "bridge list, status, start, stop, pause, resume": "cli/commands/bridge-manage.ts",
+  "bridge run": "cli/commands/bridge-run.ts",
+  check: "cli/commands/check.ts",
+  console: "cli/admin/console.ts",
+  "consumers, durables": "cli/admin/consumers.ts",
+  delete: "cli/admin/delete.ts",
+  destinations: "cli/admin/destinations.ts",
+  dlq: "cli/admin/dlq.ts",
+  doctor: "cli/admin/doctor.ts",
+  durable: "cli/admin/durable.ts",
+  export: "cli/commands/export.ts",
+  gateway: "cli/commands/gateway.ts",
+  import: "cli/commands/import.ts",
+  init: "cli/commands/init.ts",
+  link: "cli/admin/link.ts",
+  local: "cli/commands/local.ts",
+  "browse, tail, purge": "cli/admin/messages.ts",
+  "promote --end": "cli/admin/promote.ts",
+  "promote, replay": "cli/admin/recovery.ts",
+  receive: "cli/message-format.ts",
+  scheduled: "cli/admin/scheduled.ts",
+  send: "cli/commands/send.ts",
+  status: "cli/admin/status.ts",
+  why: "cli/admin/why.ts",
+  "why --id": "cli/admin/why-message.ts",
+};
+
+/** The functions that print JSON, with the position of the printed argument. */
+const printedArguments: Record<string, number> = { toJson: 0, printListing: 0, log: 1 };
+
+/** Describes what `--json` prints, from the types of the printed values. */
+export function readJsonOutput(checkout: string): Record<string, Surface> {
+  using compiler = new Compiler();
+  // An older release lacks some of the commands.
+  const printers = Object.entries(jsonCommands).filter(([, file]) =>
+    existsSync(join(checkout, file)),
+  );
+  const { checker, program } = compiler.open(printers.map(([, file]) => join(checkout, file)));
+  const shapes: Record<string, Surface> = {};
+  for (const [commands, file] of printers) {
+    const printed: Node[] = [];
+    program.getSourceFile(join(checkout, file))?.forEachChild(function visit(node): void {
+      if (isCallExpression(node) && isIdentifier(node.expression)) {
+        const argument = node.arguments[printedArguments[node.expression.text] ?? -1];
+        if (argument) printed.push(argument);
+      }
+      node.forEachChild(visit);
+    });
+    shapes[commands] = describeData(
+      checker,
+      printed.map((node) => checker.getTypeAtLocation(node)),
+    );
+  }
+  return shapes;
+}

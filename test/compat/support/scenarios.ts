@@ -1,0 +1,37 @@
+import type { Version } from "../../support/release.ts";
+import type { Scenario } from "./scenario.ts";
+import { directScenario } from "./since-0.3/direct.ts";
+import { handoverScenario } from "./since-0.3/handover.ts";
+import { journalScenario } from "./since-0.3/journal.ts";
+import { largeScenario } from "./since-0.3/large.ts";
+import { promotionScenario } from "./since-0.3/promotion.ts";
+import { scheduledScenario } from "./since-0.3/scheduled.ts";
+import { cancellationScenario } from "./since-0.4/cancellation.ts";
+import { durableJournalScenario, durablePromotionScenario } from "./since-0.4/durables.ts";
+import { homeMoveScenario, homeScenario } from "./since-0.4/homes.ts";
+import { sharedScenario } from "./since-0.4/shared.ts";
+
+const since03 = [
+  journalScenario,
+  promotionScenario,
+  scheduledScenario,
+  largeScenario,
+  directScenario,
+  handoverScenario,
+];
+const since04 = [
+  homeScenario,
+  homeMoveScenario,
+  sharedScenario,
+  durableJournalScenario,
+  durablePromotionScenario,
+  cancellationScenario,
+];
+
+/** The scenarios that each release can run. */
+export const scenariosByVersion: Record<Version, readonly Scenario[]> = {
+  "0.1": [],
+  "0.2": [],
+  "0.3": since03,
+  "0.4": [...since03, ...since04],
+};
