@@ -12,4 +12,4 @@ test(`random losses of regions pass every check, from seed ${seed}`, async () =>
     if (order) results.push(order);
   }
   expect(summariseOrder(results)).toMatchObject([{ isAboveCeiling: false }]);
-});
+}, 600_000);

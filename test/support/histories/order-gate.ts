@@ -1,7 +1,11 @@
 // Judges the order of FIFO queues without a home. CONTRIBUTING.md explains the method.
 
-/** The share of each scenario's best-effort runs that may reorder. */
-const ceilings = { handover: 0.16, network: 0.03, regions: 0.04 } as const;
+/**
+ * The share of each scenario's best-effort runs that may reorder: the upper 99% Clopper-Pearson
+ * limit of a sample from seed 600001. In that, 0 of 130 network runs and 1 of 378 region runs
+ * reordered. docs/design/decisions/fifo.md has the sample of handovers.
+ */
+const ceilings = { handover: 0.117, network: 0.035, regions: 0.018 } as const;
 /** How often a suite may fail by chance, if the true share equals the ceiling. */
 const falseAlarmProbability = 1e-4;
 
