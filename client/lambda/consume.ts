@@ -7,9 +7,10 @@ import type { BatchHandler, Handler } from "../consumer/handler.ts";
 import { toReceivedMessage } from "../consumer/message.ts";
 import { runBatch, toOutcome, unwrapVerdict, type Verdict } from "../consumer/outcome.ts";
 import { applySchema, type StandardSchema } from "../consumer/schema.ts";
-import { type WorkerMessage, withSignal } from "../consumer/signal.ts";
+import { throwIfAbortSeen, type WorkerMessage, withSignal } from "../consumer/signal.ts";
 import { downloadBody } from "../large/download.ts";
 import { type Once, once } from "../once/once.ts";
+import { SpanMqError } from "../shared/errors.ts";
 import { traceHandler } from "../tracing/spans.ts";
 import { type Admitted, admitNext, type Batch, type Group, settle } from "./batch.ts";
 
@@ -142,10 +143,24 @@ function guardHandler<Input extends WorkerMessage | WorkerMessage[]>(
   async function runInTime(input: Input): Promise<unknown> {
     closed.signal.throwIfAborted();
     const result = await handler(input);
-    if (onceOptions || isOnceResult(result)) batch.hasRecordedIds = true;
+    if (!onceOptions && !isOnceResult(result)) return result;
+    batch.hasRecordedIds = true;
+    if (closed.signal.aborted && !Array.isArray(input)) reportLateRecord(batch, input, result);
     return result;
   }
   return onceOptions ? once(runInTime, { ...onceOptions, scope }) : runInTime;
+}
+
+/** Forgetting the id instead would repeat what the handler did, such as a payment. */
+function reportLateRecord({ context }: Batch, message: WorkerMessage, result: unknown): void {
+  // `once` records nothing in these two cases.
+  throwIfAbortSeen(message);
+  if (toOutcome(result) !== "acknowledge") return;
+  const text =
+    `the handler of message ${message.id} finished after event.consume had ended. once skips its ` +
+    "redelivery, so work for it outside the handler is lost: do that work inside the handler of " +
+    "event.consumeBatch";
+  context.onProblem(new SpanMqError(text, { code: "BATCH_UNSAFE" }));
 }
 
 /** The application may have wrapped its handler in `once` itself. */

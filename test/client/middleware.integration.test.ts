@@ -380,7 +380,25 @@ describe("a hung message", () => {
       const first = run();
       await vi.advanceTimersByTimeAsync(59_500);
       expect([await first, await run()]).toEqual([failures("hung"), failures()]);
+      expect(onProblem.mock.calls).toMatchObject([[{ code: "TIMEOUT" }]]);
       expect(handler).toHaveBeenCalledTimes(2);
+    },
+  );
+
+  test.for(["the middleware's", "the handler's"])(
+    "is reported if %s once records it too late for a commit",
+    async (kind) => {
+      const once = { store: memoryStore(), handlerTimeout: 60_000 };
+      const isWrapped = kind === "the handler's";
+      const late = () => new Promise((resolve) => setTimeout(resolve, 59_600));
+      const run = (event: SpanMqEvent) => event.consume(isWrapped ? wrapOnce(late, once) : late);
+      const response = invoke([aRecord("a1")], run, isWrapped ? {} : { once });
+      await vi.advanceTimersByTimeAsync(59_600);
+      expect(await response).toEqual(failures("a1"));
+      expect(onProblem.mock.calls).toMatchObject([
+        [{ code: "TIMEOUT" }],
+        [{ code: "BATCH_UNSAFE", message: expect.stringMatching(/ a1 .*event.consumeBatch/) }],
+      ]);
     },
   );
 
