@@ -15,6 +15,8 @@ import type { ConnectionContext } from "../shared/context.ts";
 import { closedError, SpanMqError } from "../shared/errors.ts";
 import { TaskSet } from "../shared/tasks.ts";
 import { createSharedController } from "../shared/waiting.ts";
+import type { WorkerControl } from "../worker/control.ts";
+import { type PollHistory, PollMonitor } from "../worker/poll-monitor.ts";
 import { createLeaseCheck, readConnection } from "./inbox-lease.ts";
 
 /** Consecutive requests share one poll loop, and an unused inbox costs no polls. */
@@ -30,6 +32,8 @@ export class Inbox {
   readonly #listeners = new Map<string, InboxListener>();
   readonly #polls = new TaskSet();
   readonly #closed = createSharedController();
+  readonly #history: PollHistory = { lastPollAt: undefined, lastError: undefined };
+  #monitor: PollMonitor | undefined;
   #polling: AbortController | undefined;
   #lingerTimer: NodeJS.Timeout | undefined;
   #createdCount = 0;
@@ -54,6 +58,12 @@ export class Inbox {
     clearTimeout(this.#lingerTimer);
     this.#polling ??= this.#startPolling();
     return name;
+  }
+
+  /** Makes a consumer's `health()` describe the polls of this inbox. */
+  reportHealthTo(control: WorkerControl): void {
+    control.history = this.#history;
+    control.attach({ getFault: () => this.#monitor?.fault });
   }
 
   remove(name: string): void {
@@ -86,6 +96,8 @@ export class Inbox {
       queue: getInboxName(id, this.#generation),
     });
     const polling = createSharedController();
+    const monitor = new PollMonitor(url, this.#history);
+    this.#monitor = monitor;
     const missing = `the inbox ${url} has been missing for a minute: connect again`;
     void this.#polls.run(() =>
       pollQueue({
@@ -101,7 +113,12 @@ export class Inbox {
         // The next poll repeats a failed read, and `onMissing` reports one that keeps failing.
         onNotFound: async () =>
           this.#followInbox(await readConnection(this.#context).catch(() => undefined)),
-        onMissing: () => onProblem(new SpanMqError(missing, { code: "DESTINATION_NOT_FOUND" })),
+        monitor,
+        onMissing() {
+          const problem = new SpanMqError(missing, { code: "DESTINATION_NOT_FOUND" });
+          monitor.noteFailure(problem, true);
+          onProblem(problem);
+        },
       }),
     );
     return polling;

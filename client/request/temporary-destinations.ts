@@ -6,6 +6,7 @@ import { createClose } from "../shared/closing.ts";
 import type { ConnectionContext } from "../shared/context.ts";
 import { closedError, SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions, SubscribeOptions } from "../shared/options.ts";
+import { type Controlled, controlOption } from "../worker/control.ts";
 import type { TemporaryDestination } from "./api.ts";
 import type { Inbox } from "./inbox.ts";
 import { TemporaryConsumers } from "./temporary-consumers.ts";
@@ -38,11 +39,13 @@ export class TemporaryDestinations {
   addConsumer(
     destination: Destination,
     handler: MessageHandler,
-    options: ConsumeOptions & SubscribeOptions<unknown, string>,
+    options: ConsumeOptions & Controlled & SubscribeOptions<unknown, string>,
   ): Consumer {
     if (this.#isClosing) throw closedError();
     const name = toDestinationKey(destination);
     const consumers = this.#consumersByName.get(name);
+    const control = options[controlOption];
+    if (control) this.#inbox.reportHealthTo(control);
     if (consumers) return consumers.add(handler, options);
     throw new SpanMqError(
       `${name} has been deleted or belongs to another connection: only the connection that ` +

@@ -37,7 +37,8 @@ export class WorkerControl {
   readonly batches: Batches | undefined;
   /** The polls that are under way. */
   readonly polls = new TaskSet();
-  readonly history: PollHistory = { lastPollAt: undefined, lastError: undefined };
+  /** The consumer of a temporary destination uses its inbox's history instead. */
+  history: PollHistory = { lastPollAt: undefined, lastError: undefined };
   readonly #parts = new Set<Part>();
   #state: ConsumerHealth["state"] = "running";
   #heldCount = 0;
