@@ -1,4 +1,5 @@
 import { setTimeout as wait } from "node:timers/promises";
+import { isFifoName } from "../../core/destination/fifo.ts";
 import { Outages } from "../outages.ts";
 import { getFailedMessageIds } from "./batch-response.ts";
 import { createPolledQueue, type PolledMessage, type PolledQueue } from "./polled-queue.ts";
@@ -6,6 +7,7 @@ import { toSqsEvent } from "./sqs-event.ts";
 
 const maxLongPollSeconds = 20;
 const maxEntriesPerCall = 10;
+const maxEventBytes = 6 * 1_024 * 1_024;
 
 /** One event source mapping: a queue that feeds a function. */
 export interface EventSource {
@@ -63,8 +65,12 @@ export function startEventSource(
     const messages: PolledMessage[] = [];
     try {
       await fillBatch(messages, source, queue, stopping.signal);
-      if (messages.length > 0)
-        await callInBatches(await invokeWithBatch(messages, source, invoke), queue.remove);
+      for (const batch of splitBySize(messages, source.queueArn)) {
+        const handled = await invokeWithBatch(batch, source, invoke);
+        await callInBatches(handled, queue.remove);
+        // The next batch could overtake the failed message of a group.
+        if (isFifoName(source.queueArn) && handled.length < batch.length) break;
+      }
     } catch (error) {
       if (!isDown()) throw error;
     }
@@ -94,6 +100,22 @@ export function startEventSource(
       queue.close();
     },
   };
+}
+
+/** Lambda limits the size of an event, including each record's metadata. */
+function splitBySize(messages: readonly PolledMessage[], queueArn: string): PolledMessage[][] {
+  const batches: PolledMessage[][] = [];
+  let freeBytes = 0;
+  for (const message of messages) {
+    const bytes = Buffer.byteLength(JSON.stringify(toSqsEvent([message], queueArn)));
+    if (bytes > freeBytes) {
+      batches.push([]);
+      freeBytes = maxEventBytes;
+    }
+    batches.at(-1)?.push(message);
+    freeBytes -= bytes;
+  }
+  return batches;
 }
 
 /** Returns the messages that the function handled successfully. */

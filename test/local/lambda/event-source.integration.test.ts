@@ -102,6 +102,17 @@ async function whileRunning(
 }
 
 describe("an event source", () => {
+  test("passes at most 6 MB to one invocation", async () => {
+    await createQueue(queue);
+    for (let count = 0; count < 8; count++) await send("x".repeat(1_000_000));
+    const events = await whileRunning(
+      () => {},
+      () => eventually(() => countMessages()).toBe(0),
+      { concurrency: 1 },
+    );
+    expect(events.map(({ Records }) => Records.length)).toEqual([6, 2]);
+  });
+
   test("passes records in Lambda's format and deletes those that succeed", async () => {
     await createQueue(queue);
     await sqs.send(
