@@ -90,12 +90,19 @@ export async function readConsumers(
     ...connections.flatMap((connection) =>
       connection.consumers.map((spec) => describeClient(config, connection, spec)),
     ),
-    ...declared.map((presence) => describePresence(config, "declared", presence)),
+    ...declared.map(
+      (presence, index): ConsumerInfo => ({
+        ...describePresence(config, "declared", presence),
+        ...(config.consumers[index]?.disabled && { stopped: "disabled" }),
+      }),
+    ),
   ];
   for (const { id, value } of await discoveryRows(stateStore).list()) {
     const kind = id.startsWith(lambdaRowPrefix) ? "lambda" : "sns";
     const key = kind === "lambda" ? id.slice(lambdaRowPrefix.length) : id;
-    const known = declared.filter(({ destination }) => destination === key);
+    const known = declared.filter(
+      ({ destination, withdrawal }) => destination === key && !withdrawal,
+    );
     for (const presence of buildDiscoveredPresence(key, value.found, known))
       consumers.push(describePresence(config, kind, presence));
   }
@@ -143,7 +150,7 @@ export function countConsumers(consumers: readonly ConsumerInfo[], key: string):
     .reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Returns "paused", "closing" or both, if the destination has consumers and none of them receives. */
+/** Returns a text such as "paused or closing", if the destination has consumers and none receives. */
 export function describeStopped(
   consumers: readonly ConsumerInfo[],
   key: string,

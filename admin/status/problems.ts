@@ -265,10 +265,15 @@ function checkStopped(
     ({ id, durable, shared }) => !consumer || [id, durable, shared].includes(consumer),
   );
   const state = describeStopped(readers, destination);
-  if (state === undefined) return undefined;
+  const subject = consumer ? `consumer ${consumer}` : "every consumer";
+  // An entry in the network file may stand for the same function, so other consumers do not count.
+  const isDisabled = readers.some(
+    (each) => each.destination === destination && each.stopped === "disabled",
+  );
+  if (state === undefined && !isDisabled) return undefined;
+  const cause = isDisabled ? "a Lambda consumer is disabled" : `${subject} is ${state}`;
   return toWarning(
-    `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where ` +
-      `${consumer ? `consumer ${consumer}` : "every consumer"} is ${state}.`,
+    `${destination} holds ${formatCount(depth.waiting)} at ${broker}, where ${cause}.`,
     ["consumers", destination, "--broker", broker],
   );
 }

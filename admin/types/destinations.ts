@@ -98,8 +98,8 @@ export interface ConsumerInfo {
   readonly rejected?: string;
   /** The homed queues that it asks for in vain: it is not at their home, or has a private queue. */
   readonly getsNothingFrom?: readonly string[];
-  /** Set while a client's consumer receives nothing, although it is still registered. */
-  readonly stopped?: "paused" | "closing";
+  /** Set while a consumer receives nothing, although it is still registered. */
+  readonly stopped?: "paused" | "closing" | "disabled";
   /** Set while a client's handler keeps failing on a message. */
   readonly failing?: {
     readonly messageId: string;

@@ -17,4 +17,6 @@ export interface DeclaredConsumer {
   readonly ownQueue?: string;
   /** The construct path, or `function` in the file, of a Lambda subscriber of the topic. */
   readonly functionPath?: string;
+  /** Its Lambda event source is disabled, so it counts as a paused consumer. */
+  readonly disabled?: true;
 }

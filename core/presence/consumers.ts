@@ -58,12 +58,12 @@ export function buildClientPresence(
   });
 }
 
-/** A paused exclusive consumer keeps attracting messages, because no other consumer may have them. */
+/** A paused exclusive owner keeps attracting messages, because no other consumer may have them. */
 function getWithdrawal(
   { exclusive }: ConsumerSpec,
-  { state, keepsGroups }: StoppedConsumer,
+  { state, keepsGroups, standsBy }: StoppedConsumer,
 ): Withdrawal | undefined {
-  if (exclusive) return state === "closing" ? "finishing" : undefined;
+  if (exclusive && !standsBy) return state === "closing" ? "finishing" : undefined;
   return keepsGroups ? "finishing" : "paused";
 }
 
@@ -89,10 +89,11 @@ function getTopicQueueName(connection: string, consumer: ConsumerSpec): string {
 
 /** Builds presence records for the consumers declared in the configuration. They never expire. */
 export function buildDeclaredPresence(consumers: readonly DeclaredConsumer[]): PresenceRecord[] {
-  return consumers.map(({ destination, functionPath: _, ...consumer }, index) => ({
+  return consumers.map(({ destination, functionPath: _, disabled, ...consumer }, index) => ({
     holder: `declared/${index}`,
     destination: toDestinationKey(toDestination(destination)),
     ...consumer,
+    ...(disabled && !consumer.durable && { withdrawal: "paused" }),
   }));
 }
 

@@ -78,6 +78,8 @@ export interface StoppedConsumer {
   readonly state: "paused" | "closing";
   /** It owns message groups, and its handlers are still running. */
   readonly keepsGroups?: true;
+  /** It is exclusive, but another consumer owned its queue during the pause. The broker sets it. */
+  readonly standsBy?: true;
 }
 
 /**

@@ -91,7 +91,11 @@ export interface DestinationView {
   /** For a queue, all possible receivers. For a topic, the links that lead to subscribers. */
   readonly candidates: readonly Candidate[];
   /** Queues: set while consumers are paused. A virtual topic still makes the copies that they select. */
-  readonly paused?: { readonly selectors?: readonly string[] };
+  readonly paused?: {
+    readonly selectors?: readonly string[];
+    /** A drain would use up the deliveries of the messages that wait for a disabled function. */
+    readonly hasReceiveLimit?: true;
+  };
   /** Topics: this broker has a client, declared or native SNS subscription. */
   readonly localSubscribers: boolean;
   /** Topics: absent until the subscriptions are first listed, and in views from older versions. */

@@ -17,7 +17,7 @@ import {
 } from "../constructs/queue.ts";
 import { getTimeoutSeconds } from "../iam/grants.ts";
 import { BrokerDestination } from "./broker-destination.ts";
-import { type EventSourceOptions, getWindowSeconds } from "./event-source-options.ts";
+import type { EventSourceOptions } from "./event-source-options.ts";
 import { connectToQueue, getQueueSource, warnOfFifoBatches } from "./lambda-consumer.ts";
 
 export interface DeclaredQueueOptions {
@@ -154,9 +154,9 @@ export class DeclaredQueue extends BrokerDestination {
   }
 
   /**
-   * Invokes a Lambda function with this queue's messages. Unless it is disabled, it is registered as
-   * a consumer, so that other brokers forward messages here. The function gets the permissions and
-   * the environment that `spanmqMiddleware()` needs.
+   * Invokes a Lambda function with this queue's messages. Also registers it as a consumer, so that
+   * other brokers forward messages here. The function gets the permissions and the environment that
+   * `spanmqMiddleware()` needs.
    *
    * @param consumer Receives batches of up to `batchSize` messages and may return `batchItemFailures`.
    * @throws If the function is not in the broker's region, or the queue's home is elsewhere.
@@ -167,12 +167,20 @@ export class DeclaredQueue extends BrokerDestination {
   ): void {
     const { name, configuredConsumers = [], declareConsumer } = this.#props;
     const source = getQueueSource(this.#props, name, configuredConsumers);
-    const eventSource = connectToQueue(this, this.#props, source, { ...options, consumer });
+    const { eventSource, windowSeconds } = connectToQueue(this, this.#props, source, {
+      ...options,
+      consumer,
+    });
     // The broker's stack may itself depend on the stack of an existing queue and its consumer.
     if (!this.#existing) eventSource.node.addDependency(this.resource);
-    this.prepareForBatches(getTimeoutSeconds(consumer), getWindowSeconds(options));
-    if (options.enabled !== false)
-      declareConsumer({ destination: `queue://${name}`, count, priority });
+    this.prepareForBatches(getTimeoutSeconds(consumer), windowSeconds);
+    const disabled = options.enabled === false;
+    declareConsumer({
+      destination: `queue://${name}`,
+      count,
+      priority,
+      ...(disabled && { disabled }),
+    });
   }
 }
 

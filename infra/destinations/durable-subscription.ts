@@ -18,7 +18,7 @@ import { getTopicSources } from "../iam/existing.ts";
 import { checkGrant } from "../iam/grantee-check.ts";
 import { getTimeoutSeconds, grantPermissions } from "../iam/grants.ts";
 import { allowTopics } from "../iam/policies.ts";
-import { type EventSourceOptions, getWindowSeconds } from "./event-source-options.ts";
+import type { EventSourceOptions } from "./event-source-options.ts";
 import {
   connectToQueue,
   getSubscriptionSource,
@@ -33,6 +33,8 @@ export interface DurableSubscriptionProps {
   readonly ownQueue: string;
   /** @default 30 */
   readonly visibilitySeconds?: number | undefined;
+  /** Called for a function whose event source is disabled. */
+  readonly onDisabled?: (key: DurableKey) => void;
 }
 
 /**
@@ -86,11 +88,16 @@ export class DurableSubscription extends Construct {
   addConsumer(consumer: IFunction, options: EventSourceOptions = {}): void {
     const props = this.#props;
     const source = getSubscriptionSource(props, formatSubscriptionName(props.key), props.ownQueue);
-    connectToQueue(this, props, source, { ...options, consumer }).node.addDependency(this.queue);
+    const { eventSource, windowSeconds } = connectToQueue(this, props, source, {
+      ...options,
+      consumer,
+    });
+    eventSource.node.addDependency(this.queue);
+    if (options.enabled === false) props.onDisabled?.(props.key);
     const resource = this.queue.node.defaultChild as CfnQueue;
     resource.visibilityTimeout = Math.max(
       resource.visibilityTimeout ?? 0,
-      getVisibilitySeconds(getTimeoutSeconds(consumer), getWindowSeconds(options)),
+      getVisibilitySeconds(getTimeoutSeconds(consumer), windowSeconds),
     );
     if (!resource.redrivePolicy) warnOfUnlimitedRedelivery(this, source.label, consumer);
   }
@@ -99,11 +106,12 @@ export class DurableSubscription extends Construct {
 export function createDeclaredDurables(
   scope: Construct,
   { local, config }: Topology,
+  onDisabled: (key: DurableKey) => void,
 ): readonly DurableSubscription[] {
   return config.consumers.flatMap(({ durable: key, ownQueue, destination }) => {
     if (!key || ownQueue === undefined) return [];
     const visibilitySeconds = findVisibilitySeconds(config, toDestination(destination));
-    const props = { network: config.network, local, key, ownQueue, visibilitySeconds };
+    const props = { network: config.network, local, key, ownQueue, visibilitySeconds, onDisabled };
     const subscription = new DurableSubscription(scope, local.clientQueue(ownQueue), props);
     if (local.restrictsConsumers)
       Tags.of(subscription.queue).add(grantTag, toGrantName(toDestination(destination), sha256));

@@ -1,4 +1,6 @@
-import { type Duration, Token } from "aws-cdk-lib";
+import { Annotations, type Duration, Token } from "aws-cdk-lib";
+import type { Construct } from "constructs";
+import { isFifoName } from "../../core/destination/fifo.ts";
 
 /** Lambda allows larger batches only from a standard queue, and with a batching window. */
 const maxUnbufferedBatchSize = 10;
@@ -25,7 +27,7 @@ export interface EventSourceOptions {
    */
   readonly maxConcurrency?: number;
   /**
-   * Whether Lambda polls the queue. A disabled function does not count as a consumer. A durable
+   * Whether Lambda polls the queue. A disabled function counts as a paused consumer. A durable
    * subscription, or a consumer that the network file declares, still collects messages.
    * @default true
    */
@@ -40,45 +42,67 @@ interface EventSourceSettings {
   readonly enabled: boolean | undefined;
 }
 
-/** Applies the defaults. Throws for options that Lambda would refuse during the deployment. */
+export interface EventSourceQueue {
+  /** Names the queue in errors, as in `queue orders.new`. */
+  readonly label: string;
+  readonly queueName: string;
+  /** Set if the queue's visibility timeout cannot be raised. Says why a window does not fit. */
+  readonly checkWindow?: ((seconds: number) => string | undefined) | undefined;
+}
+
+/**
+ * Applies the defaults, and throws for a `batchSize` that Lambda would refuse.
+ *
+ * Versions up to 0.4 ignored `maxBatchingWindow` and `enabled`. An unusable value is therefore still
+ * ignored, with a notice that does not fail `cdk synth --strict`.
+ */
 export function resolveEventSource(
-  label: string,
-  isFifo: boolean,
+  scope: Construct,
+  queue: EventSourceQueue,
   options: EventSourceOptions,
 ): EventSourceSettings {
+  const isFifo = isFifoName(queue.queueName);
   const { batchSize = isFifo ? 1 : maxUnbufferedBatchSize, maxConcurrency, enabled } = options;
-  const settings = {
+  const seconds = getWindowSeconds(options);
+  const windowProblem = seconds === 0 ? undefined : findWindowProblem(queue, seconds);
+  const batchWindowSeconds = windowProblem ? 0 : seconds;
+
+  const limit = isFifo ? maxUnbufferedBatchSize : maxBatchSize;
+  const isInRange = Number.isInteger(batchSize) && batchSize >= 1 && batchSize <= limit;
+  const subject = `${queue.label}: batchSize ${batchSize}`;
+  if (!isInRange && !Token.isUnresolved(batchSize))
+    throw new Error(`${subject} must be a whole number from 1 to ${limit}`);
+  if (batchSize > maxUnbufferedBatchSize && batchWindowSeconds === 0)
+    throw new Error(
+      `${subject} needs a maxBatchingWindow: ${windowProblem ?? "set at least one second"}`,
+    );
+
+  function reportIgnored(option: string, problem: string): void {
+    const text = `${queue.label}: ${option} is ignored, because ${problem}`;
+    Annotations.of(scope).addInfoV2("spanmq:ignored-option", text);
+  }
+
+  const isBoolean = typeof enabled === "boolean";
+  if (windowProblem) reportIgnored("maxBatchingWindow", windowProblem);
+  if (!isBoolean && enabled !== undefined) reportIgnored("enabled", "it must be true or false");
+  return {
     batchSize,
-    batchWindowSeconds: getWindowSeconds(options),
+    batchWindowSeconds,
     maxConcurrency,
-    enabled,
+    enabled: isBoolean ? enabled : undefined,
   };
-  const problem = findProblem(settings, isFifo);
-  if (problem) throw new Error(`${label}: ${problem}`);
-  return settings;
 }
 
 /** Returns NaN unless the window is a `Duration` that is known at synthesis. */
-export function getWindowSeconds({ maxBatchingWindow: window }: EventSourceOptions): number {
+function getWindowSeconds({ maxBatchingWindow: window }: EventSourceOptions): number {
   if (!window) return 0;
   if (typeof window.toSeconds !== "function" || window.isUnresolved()) return Number.NaN;
   return window.toSeconds({ integral: false });
 }
 
-function findProblem(
-  { batchSize, batchWindowSeconds, enabled = true }: EventSourceSettings,
-  isFifo: boolean,
-): string | undefined {
-  if (typeof enabled !== "boolean") return "enabled must be true or false";
-  if (!Number.isInteger(batchWindowSeconds) || batchWindowSeconds > maxWindowSeconds)
-    return `maxBatchingWindow must be a fixed Duration of 0 to ${maxWindowSeconds} whole seconds`;
-  if (isFifo && batchWindowSeconds > 0)
-    return "Lambda has no batching window for a FIFO queue: remove maxBatchingWindow";
-  if (Token.isUnresolved(batchSize)) return undefined;
-  const limit = isFifo ? maxUnbufferedBatchSize : maxBatchSize;
-  if (!Number.isInteger(batchSize) || batchSize < 1 || batchSize > limit)
-    return `batchSize ${batchSize} must be a whole number from 1 to ${limit}`;
-  if (batchSize > maxUnbufferedBatchSize && batchWindowSeconds === 0)
-    return `batchSize ${batchSize} needs a maxBatchingWindow of at least one second`;
-  return undefined;
+function findWindowProblem(queue: EventSourceQueue, seconds: number): string | undefined {
+  if (isFifoName(queue.queueName)) return "Lambda has no batching window for a FIFO queue";
+  if (!Number.isInteger(seconds) || seconds > maxWindowSeconds)
+    return `it must be a fixed Duration of 0 to ${maxWindowSeconds} whole seconds`;
+  return queue.checkWindow?.(seconds);
 }

@@ -15,14 +15,15 @@ import type { Permission } from "../constructs/function.ts";
 import { areKnownToDiffer, checkGrant } from "../iam/grantee-check.ts";
 import { grantPermissions } from "../iam/grants.ts";
 import { warnOfDiscardedEvents } from "./discarded-events.ts";
-import { type EventSourceOptions, resolveEventSource } from "./event-source-options.ts";
+import {
+  type EventSourceOptions,
+  type EventSourceQueue,
+  resolveEventSource,
+} from "./event-source-options.ts";
 import { type BrokerName, setBrokerEnvironment } from "./function-environment.ts";
 
 /** An SQS queue of the broker, and what a function needs to poll it. */
-interface QueueSource {
-  /** Names the queue in errors, as in `queue orders.new`. */
-  readonly label: string;
-  readonly queueName: string;
+interface QueueSource extends EventSourceQueue {
   readonly queueArn: string;
   readonly permissions: readonly Permission[];
   /** The network file declares a consumer of the queue. */
@@ -64,19 +65,19 @@ export function getSubscriptionSource(
 export function connectToQueue(
   scope: Construct,
   broker: BrokerName,
-  { label, queueName, queueArn, permissions, isConfigured }: QueueSource,
+  source: QueueSource,
   { consumer, ...options }: EventSourceOptions & { readonly consumer: IFunction },
-): Construct {
+): { readonly eventSource: Construct; readonly windowSeconds: number } {
+  const { label, queueName, queueArn, permissions, isConfigured } = source;
   const { region } = broker.local.location;
   if (areKnownToDiffer(consumer.env.region, region))
     throw new Error(
       `${label} is in ${region}, and Lambda cannot poll it from ` +
         `${consumer.env.region}: add ${consumer.node.path} to a broker in its own region`,
     );
-  const isFifo = isFifoName(queueName);
-  const settings = resolveEventSource(label, isFifo, options);
-  if (isFifo && settings.batchSize > 1) warnOfFifoBatches(scope, label);
-  if (settings.enabled === false && isConfigured) warnOfDisabledConsumer(scope, label, consumer);
+  const settings = resolveEventSource(scope, source, options);
+  if (isFifoName(queueName) && settings.batchSize > 1) warnOfFifoBatches(scope, label);
+  if (settings.enabled === false && isConfigured) reportDisabledConsumer(scope, label, consumer);
   const eventSource = addQueueEventSource(consumer, `Batches-${queueName}`, {
     ...settings,
     queueArn,
@@ -85,7 +86,7 @@ export function connectToQueue(
   const grant = grantPermissions(consumer, permissions);
   checkGrant(scope, broker.local, consumer, grant).applyBefore(eventSource);
   setBrokerEnvironment(consumer, broker);
-  return eventSource;
+  return { eventSource, windowSeconds: settings.batchWindowSeconds };
 }
 
 /** Gives a function an SNS subscription, permissions and environment. Returns the subscription. */
@@ -167,8 +168,8 @@ export function warnOfUnlimitedRedelivery(
 }
 
 /** The broker cannot tell that a consumer in its configuration is this disabled function. */
-function warnOfDisabledConsumer(scope: Construct, label: string, consumer: IFunction): void {
-  Annotations.of(scope).addWarningV2(
+function reportDisabledConsumer(scope: Construct, label: string, consumer: IFunction): void {
+  Annotations.of(scope).addInfoV2(
     "spanmq:disabled-consumer",
     `${label}: ${consumer.node.path} is disabled, but the entry in the broker's "consumers" keeps ` +
       "collecting messages. Enable the function before SQS deletes them at the end of their " +

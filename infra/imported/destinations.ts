@@ -12,7 +12,7 @@ import type { DeclaredSubscription } from "../access/destinations.ts";
 import type { Topology } from "../config/topology.ts";
 import { getVisibilitySeconds } from "../constructs/queue.ts";
 import { BrokerDestination } from "../destinations/broker-destination.ts";
-import { type EventSourceOptions, getWindowSeconds } from "../destinations/event-source-options.ts";
+import type { EventSourceOptions, EventSourceQueue } from "../destinations/event-source-options.ts";
 import type { BrokerName } from "../destinations/function-environment.ts";
 import {
   checkTopicDelivers,
@@ -56,11 +56,12 @@ export class ImportedQueue extends BrokerDestination {
         `queue ${this.#name}: an imported broker cannot set count or priority: set them in the ` +
           'broker\'s "consumers" in the network configuration',
       );
-    if (!findExisting(this.#topology.local.location, destination))
-      checkQueueSettings(this, this.#topology, destination, consumer, options);
+    const checkWindow = findExisting(this.#topology.local.location, destination)
+      ? undefined
+      : checkQueueSettings(this, this.#topology, destination, consumer);
     const broker = toBrokerName(this.#topology);
     const source = getQueueSource(broker, this.#name, this.#topology.config.consumers);
-    connectToQueue(this, broker, source, { ...options, consumer });
+    connectToQueue(this, broker, { ...source, checkWindow }, { ...options, consumer });
   }
 }
 
@@ -131,12 +132,10 @@ export class ImportedSubscription extends Construct {
   /** Invokes a Lambda function with the subscription's messages, as a queue's `addConsumer` does. */
   addConsumer(consumer: IFunction, options: EventSourceOptions = {}): void {
     const { name, topic, ownQueue } = this.#subscription;
-    checkQueueSettings(this, this.#topology, topic, consumer, options);
+    const checkWindow = checkQueueSettings(this, this.#topology, topic, consumer);
     const broker = toBrokerName(this.#topology);
-    connectToQueue(this, broker, getSubscriptionSource(broker, name, ownQueue), {
-      ...options,
-      consumer,
-    });
+    const source = getSubscriptionSource(broker, name, ownQueue);
+    connectToQueue(this, broker, { ...source, checkWindow }, { ...options, consumer });
   }
 }
 
@@ -144,30 +143,38 @@ function toBrokerName({ config, local }: Topology): BrokerName {
   return { network: config.network, local };
 }
 
-/** A broker's own stack adapts a queue to its function. Here, the configuration must do that. */
+/**
+ * A broker's own stack adapts a queue to its function. Here, the configuration must do that.
+ * Returns the check for a batching window, in which Lambda must not receive a message twice.
+ */
 function checkQueueSettings(
   scope: Construct,
   { config }: Topology,
   destination: Destination,
   consumer: IFunction,
-  options: EventSourceOptions,
-): void {
+): EventSourceQueue["checkWindow"] {
   const key = toDestinationKey(destination);
   const visibilitySeconds = findVisibilitySeconds(config, destination) ?? defaultVisibilitySeconds;
   const timeoutSeconds = getTimeoutSeconds(consumer);
-  const windowSeconds = getWindowSeconds(options);
-  const heldSeconds = timeoutSeconds + getMaxBatchingSeconds(windowSeconds);
-  const neededSeconds = getVisibilitySeconds(timeoutSeconds, windowSeconds);
-  if (visibilitySeconds < neededSeconds) {
+  // An imported function's timeout is only assumed.
+  const spareSeconds = visibilitySeconds - (consumer.node.defaultChild ? timeoutSeconds : 0);
+
+  function describeProblem(windowSeconds: number): string {
     const activity = windowSeconds > 0 ? "collect a batch and run" : "run";
-    const problem =
+    const heldSeconds = timeoutSeconds + getMaxBatchingSeconds(windowSeconds);
+    const neededSeconds = getVisibilitySeconds(timeoutSeconds, windowSeconds);
+    return (
       `${key} has a visibility timeout of ${visibilitySeconds} seconds, and ` +
       `${consumer.node.path} can ${activity} for ${heldSeconds}: set "visibilityTimeoutSeconds": ` +
-      `${neededSeconds} in its destination policy, and deploy broker ${config.broker} first`;
-    // Lambda would refuse the event source, or receive a message that it still holds.
-    // An imported function's timeout is only assumed.
-    if (visibilitySeconds < heldSeconds && consumer.node.defaultChild) throw new Error(problem);
-    Annotations.of(scope).addWarningV2("spanmq:short-visibility", problem);
+      `${neededSeconds} in its destination policy, and deploy broker ${config.broker} first`
+    );
   }
+
+  // Lambda would refuse the event source.
+  if (spareSeconds < 0) throw new Error(describeProblem(0));
+  if (visibilitySeconds < getVisibilitySeconds(timeoutSeconds))
+    Annotations.of(scope).addWarningV2("spanmq:short-visibility", describeProblem(0));
   if (!hasSqsRedrive(config, destination)) warnOfUnlimitedRedelivery(scope, key, consumer);
+  return (seconds) =>
+    getMaxBatchingSeconds(seconds) > spareSeconds ? describeProblem(seconds) : undefined;
 }

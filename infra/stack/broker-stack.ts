@@ -11,6 +11,7 @@ import type { Network } from "../../core/config/network.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
 import { findSqsRedrive } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
+import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { stackName } from "../../core/destination/physical-name.ts";
 import { getDeclaredSubscription } from "../access/destinations.ts";
@@ -192,7 +193,9 @@ export class BrokerStack extends BrokerStackBase {
     addStandbyResources(this, { topology, timeoutSeconds, alarms: this.#backlogAlarms });
     addBodyBucket(this, topology, this.#operatorsRoleArn);
     this.#declareFromConfig(config);
-    this.durableSubscriptions = createDeclaredDurables(this.#destinations, topology);
+    this.durableSubscriptions = createDeclaredDurables(this.#destinations, topology, (key) =>
+      this.#markDisabled(key),
+    );
     for (const consumer of config.consumers) this.#limitRedeliveries(consumer);
     this.bridges = this.#createBridges(bridges, timeoutSeconds);
     for (const { queue, fifoQueue } of [...this.incomingLinks, ...this.outgoingLinks])
@@ -330,6 +333,11 @@ export class BrokerStack extends BrokerStackBase {
     if (destination.kind === "topic") checkTopicDelivers(this.#topology.config, destination.name);
     this.#consumers.push(consumer);
     this.#limitRedeliveries(consumer);
+  }
+
+  #markDisabled(key: DurableKey): void {
+    for (const [index, consumer] of this.#consumers.entries())
+      if (consumer.durable === key) this.#consumers[index] = { ...consumer, disabled: true };
   }
 
   #limitRedeliveries(consumer: DeclaredConsumer): void {

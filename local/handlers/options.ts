@@ -47,7 +47,7 @@ const handlerSchema = z.strictObject({
   export: z.string().min(1).default("handler"),
   timeoutSeconds: z.int().min(1).max(900).default(10),
   batchSize: z.int().min(1).optional(),
-  maxBatchingWindowSeconds: z.int().min(0).optional(),
+  maxBatchingWindowSeconds: z.int().min(0).max(300).optional(),
   recursiveLoop: z.enum(["Allow", "Terminate"]).default("Terminate"),
   environment: z.record(z.string(), z.string()).default({}),
 });
@@ -109,6 +109,8 @@ function findDestinationProblem(
   const kind = text.startsWith("topic://") ? "topic" : "queue";
   const { error } = destinationSchema(createDeclarationValidator(kind)).safeParse(text);
   if (error) return `the destination ${error.issues[0]?.message}`;
+  if (kind === "queue" && maxBatchingWindowSeconds && isFifo(toDestination(text)))
+    return "Lambda has no batching window for a FIFO queue: remove maxBatchingWindowSeconds";
   if (kind === "queue") return undefined;
   if (isFifo(toDestination(text)))
     return `SNS cannot invoke a function for a FIFO topic: use ${subscriptionScheme}CLIENT_ID:NAME`;

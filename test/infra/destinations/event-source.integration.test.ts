@@ -2,6 +2,7 @@ import { Duration, Stack } from "aws-cdk-lib";
 import { Annotations, Match } from "aws-cdk-lib/assertions";
 import { Code, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambda";
 import { expect, test } from "vitest";
+import type { DeclaredConsumer } from "../../../core/config/declared-consumer.ts";
 import { Broker, BrokerStack, readNetwork } from "../../../infra/index.ts";
 import { resolveTemplate } from "../../support/template/deployed.ts";
 import { anApp, usAccount } from "../../support/template/networks.ts";
@@ -13,6 +14,11 @@ const consumers = [
 ];
 const network = readNetwork({
   network: "n",
+  defaults: {
+    destinationPolicies: [
+      { destination: "queue://off", redeliveryPolicy: { maximumRedeliveries: 1 } },
+    ],
+  },
   brokers: { us: { ...env, queues: ["rows", "off", "rows.fifo"], consumers } },
 });
 const largest = { batchSize: 10_000, maxBatchingWindow: Duration.minutes(5) };
@@ -42,7 +48,7 @@ function listMappings(stack: Stack) {
 
 function listDisabledWarnings(stack: Stack) {
   return Annotations.fromStack(stack)
-    .findWarning("*", Match.stringLikeRegexp("is disabled"))
+    .findInfo("*", Match.stringLikeRegexp("is disabled"))
     .map(({ entry }) => String(entry.data).split(": ")[0])
     .sort();
 }
@@ -72,13 +78,22 @@ test("passes the options to Lambda, and adds the window to the visibility timeou
   expect(timeouts).toEqual([360, 60, 60, 80]);
 });
 
-test("does not declare a disabled function, and warns where the network file does", () => {
+test("declares a function as disabled, and keeps its redelivery limit", () => {
   const config = JSON.parse(
     resolveTemplate(us).ofType("Custom::SpanMQBroker")[0]?.properties.slice,
   );
-  expect(config.consumers).toMatchObject(
-    ["queue://listed", "queue://rows", "topic://news"].map((destination) => ({ destination })),
-  );
+  expect(
+    config.consumers
+      .map((each: DeclaredConsumer) => `${each.destination} ${each.disabled ? "off" : "on"}`)
+      .sort(),
+  ).toEqual([
+    "queue://listed off",
+    "queue://listed on",
+    "queue://off off",
+    "queue://rows on",
+    "topic://news off",
+  ]);
+  expect(us.queue("off").resource.node.tryFindChild("Exhausted")).toBeDefined();
   expect(listDisabledWarnings(us)).toEqual(["queue listed", "subscription app:audit"]);
 });
 
@@ -100,13 +115,27 @@ test("an imported broker takes the same options", () => {
 test.for<[string, string, object]>([
   ["rows", "batchSize 11 needs a maxBatchingWindow", { batchSize: 11 }],
   ["rows", "from 1 to 10000", { ...short, batchSize: 10_001 }],
-  ["rows", "must be a fixed Duration", { maxBatchingWindow: 5 }],
-  ["rows", "whole seconds", { maxBatchingWindow: Duration.millis(500) }],
-  ["rows", "enabled must be true or false", { enabled: "false" }],
+  ["rows", "must be a fixed Duration", { batchSize: 11, maxBatchingWindow: 5 }],
   ["rows", 'run for 310: set "visibilityTimeoutSeconds": 360', largest],
   ["rows.fifo", "batchSize 11 must be a whole number from 1 to 10", { batchSize: 11 }],
-  ["rows.fifo", "no batching window for a FIFO queue", short],
 ])("%s refuses options with: %s", ([name, says, options]) => {
   const { broker, worker } = importBroker();
   expect(() => broker.queue(name).addConsumer(worker, options)).toThrow(says);
+});
+
+test.for<[string, string, object]>([
+  ["rows", "must be a fixed Duration", { maxBatchingWindow: 5 }],
+  ["rows", "whole seconds", { maxBatchingWindow: Duration.millis(500) }],
+  ["rows", "must be true or false", { enabled: "false" }],
+  ["rows", "run for 310", { maxBatchingWindow: Duration.minutes(5) }],
+  ["rows.fifo", "no batching window for a FIFO queue", short],
+])("%s ignores an option as 0.4 did, and says: %s", ([name, says, options]) => {
+  const { stack, broker, worker } = importBroker();
+  broker.queue(name).addConsumer(worker, options);
+  const [mapping] = listMappings(stack);
+  expect(mapping).not.toHaveProperty("Enabled");
+  expect(mapping).not.toHaveProperty("MaximumBatchingWindowInSeconds");
+  const annotations = Annotations.fromStack(stack);
+  expect(annotations.findInfo("*", Match.stringLikeRegexp(says))).toHaveLength(1);
+  expect(annotations.findWarning("*", Match.stringLikeRegexp(says))).toEqual([]);
 });

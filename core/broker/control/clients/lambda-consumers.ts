@@ -87,7 +87,7 @@ function countUndeclared(
   previousCount: number,
 ): number {
   const declaredCount = buildDeclaredPresence(consumers)
-    .filter(({ destination }) => destination === key)
+    .filter(({ destination, withdrawal }) => destination === key && !withdrawal)
     .reduce((sum, { count }) => sum + count, 0);
   const onQueue = mappings.filter(({ queue }) => queue === key);
   const minCount = onQueue.filter(({ state }) => state === "enabled").length - declaredCount;

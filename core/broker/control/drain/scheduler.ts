@@ -93,7 +93,7 @@ export async function requestDrainIfNeeded(
   // A composite queue (`virtual`) needs a drain in any case, to forward messages to its targets.
   if (candidates.every(isSharedConsumers) && !isExpiryScan && !virtual)
     return clearDueTime(ports, key, stored, now);
-  if (await wouldUseUpDeliveries(ports, queue, candidates))
+  if (await wouldUseUpDeliveries(ports, queue, view.value))
     return clearDueTime(ports, key, stored, now);
 
   const isDue =
@@ -171,10 +171,12 @@ async function isBlockedByBreakers(
 async function wouldUseUpDeliveries(
   { depths }: DrainSchedulerPorts,
   queue: DestinationQueue,
-  candidates: readonly Candidate[],
+  { candidates, paused }: DestinationView,
 ): Promise<boolean> {
-  if (!candidates.some((candidate) => candidate.to !== "link" && candidate.hasReceiveLimit))
-    return false;
+  const hasReceiveLimit =
+    paused?.hasReceiveLimit ||
+    candidates.some((candidate) => candidate.to !== "link" && candidate.hasReceiveLimit);
+  if (!hasReceiveLimit) return false;
   return !isFifoBacklog(queue) || (await depths.read(queue)).all > 0;
 }
 

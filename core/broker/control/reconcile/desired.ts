@@ -117,8 +117,9 @@ function planQueueRouting(
     return { ...noRouting, view: { destination, ...homeRouting, localSubscribers: false } };
   }
   const { active, demand, paused } = separatePaused(live, fullDemand);
+  const hasReceiveLimit = hasSqsRedrive(snapshot.config, destination);
   const receivers = [
-    ...buildLocalCandidates(active, hasSqsRedrive(snapshot.config, destination)),
+    ...buildLocalCandidates(active, hasReceiveLimit),
     ...buildLinkCandidates(demand, getStoppedLinks(snapshot)),
   ];
   const ranked = markExclusiveCandidates(receivers, snapshot.config.broker, active, demand);
@@ -141,7 +142,9 @@ function planQueueRouting(
       ...routing,
       localSubscribers: false,
       ...directRoute,
-      ...(paused && { paused }),
+      ...(paused && {
+        paused: hasReceiveLimit && !demotion ? { ...paused, hasReceiveLimit } : paused,
+      }),
     },
   };
 }
