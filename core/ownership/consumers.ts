@@ -4,7 +4,7 @@ import { isFifo } from "../destination/fifo.ts";
 import { resolvePolicy, type StoredPolicy } from "../policy/policy.ts";
 import { getConnectionPhase } from "../presence/connection.ts";
 import { buildClientPresence } from "../presence/consumers.ts";
-import type { ConnectionRecord, ConsumerSpec } from "../presence/presence.ts";
+import type { ConnectionRecord, ConnectionState, ConsumerSpec } from "../presence/presence.ts";
 
 /** Applies `allConsumersExclusiveByDefault` and `messageGroups` to a client's new consumer. */
 export function applyOwnershipPolicy(
@@ -23,15 +23,22 @@ export function applyOwnershipPolicy(
 
 /**
  * Records when each exclusive consumer was first reported, by SQS's clock. A consumer whose lease
- * had expired counts as new, so that it does not take the queue back from its successor.
+ * had expired counts as new, so that it does not take the queue back from its successor. So does
+ * one that resumes after it stood by.
  */
 export function stampExclusiveConsumers(
-  reported: readonly ConsumerSpec[],
+  { consumers, stopped }: Pick<ConnectionState, "consumers" | "stopped">,
   stored: ConnectionRecord | undefined,
   sentAt: number,
 ): readonly ConsumerSpec[] {
-  const known = stored && sentAt < stored.leaseUntil ? stored.consumers : [];
-  return reported.map((consumer) => {
+  const resumed = (stored?.stopped ?? [])
+    .filter(
+      ({ consumer, standsBy }) => standsBy && !stopped?.some((stop) => stop.consumer === consumer),
+    )
+    .map(({ consumer }) => consumer);
+  const live = stored && sentAt < stored.leaseUntil ? stored.consumers : [];
+  const known = live.filter(({ id }) => !resumed.includes(id));
+  return consumers.map((consumer) => {
     if (!consumer.exclusive) return consumer;
     const exclusiveSince = known.find(({ id }) => id === consumer.id)?.exclusiveSince ?? sentAt;
     return { ...consumer, exclusiveSince };

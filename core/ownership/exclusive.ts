@@ -18,6 +18,14 @@ export function findExclusiveOwner(
     .toSorted((a, b) => compareRanks(getRank(a), getRank(b)) || compareText(a.id, b.id))[0];
 }
 
+/** Whether another exclusive consumer gets all the messages that this private queue could get. */
+export function isOutranked(candidates: readonly Candidate[], queue: string | undefined): boolean {
+  const own = candidates.find((each) => each.to === "private" && each.queue === queue);
+  const rivals = candidates.filter((each) => coversSelectors([each], own ?? {}));
+  const owner = findExclusiveOwner(rivals);
+  return owner !== undefined && owner !== own;
+}
+
 /** Lists the candidates that lead to the owner. In a mesh, several links can. */
 export function listRoutesToOwner(
   candidates: readonly Candidate[],

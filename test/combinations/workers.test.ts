@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import { type ConsumeOptions, connect, type SendOptions } from "../../client/index.ts";
+import { synthesise } from "../../local/synthesise.ts";
 import { numbered } from "../client/fake-broker.ts";
 import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -9,7 +10,7 @@ import { brokers, regions } from "./network.ts";
 import type { Broker } from "./plan.ts";
 
 const copies = "Consumer.a.VirtualTopic.news";
-const { stacks } = prepareNetwork({
+const prepared = prepareNetwork({
   defaults: {
     queues: ["jobs", "grouped", "limited", "jobs.fifo", "homed.fifo", copies],
     topics: ["news", "VirtualTopic.news"],
@@ -31,7 +32,7 @@ const { stacks } = prepareNetwork({
 });
 const longJobMs = 60_000;
 
-async function start(queue: string) {
+async function start(queue: string, stacks = prepared.stacks) {
   const aws = startRunningAccount({}, () => {});
   for (const stack of stacks) await aws.deploy(stack);
   await sleep(70_000);
@@ -130,15 +131,19 @@ describe("a paused consumer", () => {
     },
   );
 
-  test.for([{}, { prefetchSize: 1 }])(
-    "resumes its FIFO backlog in order with %j",
-    async (options) => {
+  test.for([
+    [{}, longJobMs],
+    [{}, 12 * 60_000],
+    [{ prefetchSize: 1 }, longJobMs],
+  ] as const)(
+    "resumes its FIFO backlog in order with %j after %i ms",
+    async ([options, pauseMs]) => {
       const { consume, send } = await start("jobs.fifo");
       const worker = await consume("eu", options);
       await send(["long", "a", "b"]);
       await worker.pause();
       await send(["c"]);
-      await sleep(longJobMs);
+      await sleep(pauseMs);
       await worker.resume();
       await send(["d"]);
       await sleep(30_000);
@@ -163,7 +168,7 @@ describe("a paused consumer", () => {
     const { consume, send, admin } = await start("jobs");
     const owner = await consume("eu", { exclusive: true });
     const standby = await consume("us", { exclusive: true });
-    await owner.pause();
+    await Promise.all([owner.pause(), sleep(70_000)]);
     await send(["a"]);
     expect((await admin.listConsumers({ broker: "eu" })).items).toMatchObject([
       { stopped: "paused" },
@@ -174,6 +179,21 @@ describe("a paused consumer", () => {
     await owner.resume();
     await sleep(2_000);
     expect([owner.texts, standby.texts]).toEqual([["a"], []]);
+  });
+
+  test.for(brokers)("does not succeed an exclusive owner at %s", async (broker) => {
+    const { consume, send } = await start("jobs");
+    const owner = await consume(broker, { exclusive: true });
+    const paused = await consume("eu", { exclusive: true });
+    const successor = await consume("us", { exclusive: true });
+    await Promise.all([paused.pause(), sleep(5_000)]);
+    await Promise.all([owner.close(), sleep(70_000)]);
+    await send(["a"]);
+    await paused.resume();
+    await send(["b"]);
+    await successor.close();
+    await send(["c"]);
+    expect([successor.texts, paused.texts]).toEqual([["a", "b"], ["c"]]);
   });
 
   test("is the cause that why gives for a backlog", async () => {
@@ -250,6 +270,54 @@ test("a consumer is unhealthy while its queue's home is down", async () => {
   aws.restore(regions.us);
   await sleep(10_000);
   expect(worker.health().healthy).toBe(true);
+});
+
+test("a temporary queue's consumer is unhealthy while its inbox cannot be polled", async () => {
+  const { aws, us } = await start("jobs");
+  const worker = await us.consume((await us.createTemporaryQueue()).name, () => {});
+  aws.fail(regions.us, "error");
+  await sleep(30_000);
+  expect(worker.health()).toMatchObject({ healthy: false, lastError: { code: "RECEIVE_FAILED" } });
+  aws.restore(regions.us);
+  await sleep(10_000);
+  expect(worker.health()).toMatchObject({ healthy: true, lastPollAt: expect.any(Number) });
+});
+
+describe("a disabled function", () => {
+  const { network } = prepared;
+  const disabled = { count: 1, priority: 0, disabled: true } as const;
+  const consumers = [
+    ...["limited", "jobs", copies].map((name) => ({ ...disabled, destination: `queue://${name}` })),
+    { destination: "queue://jobs", count: 1, priority: 0 },
+    {
+      ...disabled,
+      destination: "topic://news",
+      durable: { clientID: "app", subscriptionName: "audit" },
+      ownQueue: "audit",
+    },
+  ];
+  const changed = network.brokers.map((each) => (each.id === "us" ? { ...each, consumers } : each));
+  const stacks = synthesise({ ...network, brokers: changed }, {}, 0);
+
+  test("attracts nothing, and no drain uses up the deliveries of its backlog", async () => {
+    const { consume, send } = await start("limited", stacks);
+    await send(["waiting"]);
+    const other = await consume("eu");
+    await send(numbered(4));
+    await sleep(70_000);
+    expect(other.texts.toSorted()).toEqual(numbered(4));
+  });
+
+  test("keeps its messages, and status reports them", async () => {
+    const { us, send, admin } = await start("jobs", stacks);
+    for (const topic of ["VirtualTopic.news", "news"]) await us.publish(topic, "a");
+    await send(["a"]);
+    expect((await admin.status()).problems.map(({ message }) => message).sort()).toEqual(
+      [`queue://${copies}`, "queue://jobs", "topic://news"].map(
+        (name) => `${name} holds 1 message at us, where a Lambda consumer is disabled.`,
+      ),
+    );
+  });
 });
 
 test("a batch counts the bodies of large messages", async () => {

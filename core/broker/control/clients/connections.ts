@@ -23,6 +23,7 @@ import { getPresenceId } from "../shared/snapshot.ts";
 import type { ControlPorts, EventEffects } from "../shared/types.ts";
 import { admitConsumers, detachDurable } from "./durables.ts";
 import { readRegistration, revokeAdvanceLeases, tryRenewConnection } from "./heartbeats.ts";
+import { markPausedStandbys } from "./paused-standbys.ts";
 import { deletePresence, writePresence } from "./presences.ts";
 import { tagEarlierQueues } from "./queue-tags.ts";
 import { assertNoQueueBeingDeleted, cleanUpClientQueues, ensureInbox } from "./queues.ts";
@@ -59,7 +60,8 @@ export async function applyConnection(
   const unapproved = isRestricted
     ? await listUnapproved(ports, stored?.value, received, sentAt)
     : [];
-  const reported = await ensureInbox(ports, stored?.value, keepApproved(received, unapproved));
+  const approved = await ensureInbox(ports, stored?.value, keepApproved(received, unapproved));
+  const reported = await markPausedStandbys(stateStore, stored?.value, approved);
   // A deployment may have declared a durable subscription that this client must now give up.
   const usesDeclared = reported.consumers
     .filter(isDurable)
@@ -73,7 +75,7 @@ export async function applyConnection(
   const refused = [...unapproved, ...unclaimed];
   const state = {
     ...reported,
-    consumers: stampExclusiveConsumers(admitted, stored?.value, sentAt),
+    consumers: stampExclusiveConsumers({ ...reported, consumers: admitted }, stored?.value, sentAt),
   };
   const verdict = evaluateConnectionEvent(stored?.value, state, sentAt, now);
   if (verdict.verdict === "ignore") return { destinations: [] };

@@ -60,7 +60,7 @@ export async function tryRenewConnection(
   now: number,
 ): Promise<boolean> {
   if (!stored || reported.closed || held.length < reported.consumers.length) return false;
-  const consumers = stampExclusiveConsumers(held, stored.value, sentAt);
+  const consumers = stampExclusiveConsumers({ ...reported, consumers: held }, stored.value, sentAt);
   // The stored list omits rejected consumers, so their admission is decided again every time.
   if (JSON.stringify(consumers) !== JSON.stringify(stored.value.consumers)) return false;
   const decision = evaluateConnectionEvent(stored.value, { ...reported, consumers }, sentAt, now);
