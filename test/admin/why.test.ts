@@ -259,7 +259,9 @@ describe("set-aside messages of a queue without a consumer", () => {
     const { net, sentAt } = await setAside();
     const faults = await readFaults(await (await openNetwork(net)).open("a"), net.now());
     expect(faults).toMatchObject([{ resource: "spanmq-test-a-q-orders-new" }]);
-    expect(faults[0]?.since).toBeGreaterThanOrEqual(sentAt + 126_000);
+    // The sixth receive asks for the set-aside queue, and the seventh moves the messages.
+    const movedAt = sentAt + 1_000 * (2 + 4 + 8 + 16 + 32 + 55);
+    expect(faults[0]?.since).toBeGreaterThanOrEqual(movedAt);
   });
 });
 
