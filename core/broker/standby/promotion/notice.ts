@@ -73,6 +73,8 @@ async function checkNotice(
   if (!notice) return false;
   const epoch = notice.value.approvedAt;
   const stored = findPromotionBetween(broker, from, to);
+  // A deployment that removes the standby policy deletes the decisions, but not the notice.
+  if (!stored && epoch < broker.version) return false;
   if (stored && stored.epoch >= epoch) {
     const { stage, since = 0 } = stored.progress ?? {};
     return stored.epoch === epoch && (stage === "routing" || now < since + viewPropagationMs);

@@ -38,3 +38,26 @@ it.each([orders, ledger, "queue://all"])(
     expect(consumer.bodies()).toEqual(expect.arrayContaining(bodies("kept", 3)));
   },
 );
+
+it("an old notice does not demote a primary whose standby policy has returned", async () => {
+  const net = await simulate(standbyNetwork("async"));
+  const consumer = net.connect("us");
+  await consumer.consume(orders);
+  const promotion = { from: brokerId("us"), to: brokerId("eu"), epoch: net.now() };
+  await writeDemotionNotice(net.broker("us").stateStore, promotion);
+  await net.run(minuteMs);
+  await decide(net, "us", "eu", { isEnded: true });
+  await net.run(minuteMs);
+  for (const settings of [{ destinationPolicies: [] }, {}])
+    for (const broker of ["us", "eu"])
+      await net.redeploy(broker, standbyNetwork("async", settings));
+
+  net.stall("us");
+  await consumer.send(orders, "delayed");
+  await net.run(minuteMs);
+  net.resume("us");
+  await net.run(minuteMs);
+
+  expect((await readPromotions(net, "us")) ?? []).toEqual([]);
+  expect(consumer.bodies()).toEqual(["delayed"]);
+});
