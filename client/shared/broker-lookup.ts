@@ -33,38 +33,43 @@ export async function findBroker(
   const setup = { ...(await resolveAwsSetup(options)), ...hooks };
   // "brain" is the deployed name of the state table.
   const table = toPhysicalName(network, brokerId(broker), "sys", "brain", sha256);
-  const stateStore = createDynamoStateStore({
+  const store = createDynamoStateStore({
     dynamo: createDynamoClients(setup)(setup.region),
     table,
     now: Date.now,
   });
+  const stateStore = withErrorCodes(store, `broker ${broker} in ${setup.region}`);
   const stored = await readBrokerRecord(stateStore).catch((error: Error) => {
     const isTableMissing = (error.cause as Error | undefined)?.name === "ResourceNotFoundException";
-    if (isTableMissing) throw notFoundError(options, setup.region, error);
-    throw isServiceFailure(error) ? unavailableError(options, setup.region, error) : error;
+    throw isTableMissing ? notFoundError(options, setup.region, error) : error;
   });
   if (!stored) throw notFoundError(options, setup.region);
   return { ...stored, setup, stateStore };
 }
 
-/** Node's network errors, such as ENOTFOUND, are left out, because programs test their `code`. */
-function isServiceFailure(error: NodeJS.ErrnoException): boolean {
-  if (error.name === "AwsSetupError") return false;
-  if (error.code !== undefined) return error.code === "ETIMEDOUT" && error.syscall === undefined;
-  return isOutage(error) || /Throttl|ThroughputExceeded|RequestLimitExceeded/.test(error.name);
+/** Throws `STORE_UNAVAILABLE` when DynamoDB fails. */
+function withErrorCodes(store: StateStore, owner: string): StateStore {
+  function rethrow(cause: Error): never {
+    if (!isServiceFailure(cause)) throw cause;
+    const message =
+      `the state table of ${owner} is unavailable, so try again or use another broker: ` +
+      describeFailure(cause);
+    // Programs and the SDK's classes recognise the SDK's error by its name and fields.
+    const fields = { ...cause, name: cause.name, message, code: "STORE_UNAVAILABLE" };
+    throw Object.assign(new SpanMqError(message, { cause }), fields);
+  }
+  return {
+    ...store,
+    read: (...args) => store.read(...args).catch(rethrow),
+    list: (...args) => store.list(...args).catch(rethrow),
+    write: (...args) => store.write(...args).catch(rethrow),
+  };
 }
 
-/** Keeps the SDK error's name and fields, by which programs and the SDK's classes recognise it. */
-function unavailableError({ broker }: BrokerOptions, region: string, cause: Error): SpanMqError {
-  const message =
-    `could not read the state table of broker ${broker} in ${region}, so try again or use ` +
-    `another broker: ${describeFailure(cause)}`;
-  const code = "STORE_UNAVAILABLE";
-  return Object.assign(new SpanMqError(message, { cause }), cause, {
-    name: cause.name,
-    message,
-    code,
-  });
+/** An error with a `code`, such as ETIMEDOUT, is left out, because programs test that code. */
+function isServiceFailure(error: NodeJS.ErrnoException): boolean {
+  if (error.name === "AwsSetupError" || error.code !== undefined) return false;
+  return isOutage(error) || /Throttl|ThroughputExceeded|RequestLimitExceeded/.test(error.name);
 }
 
 function notFoundError(

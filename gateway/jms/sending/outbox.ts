@@ -145,7 +145,8 @@ function hasSchedule(options: GatewaySendOptions): boolean {
 
 /** Whether the failure proves that the broker does not have the message. */
 function isCertain(error: unknown): boolean {
-  if (error instanceof SpanMqError) return isRefusal(error);
+  // A failure of the state table keeps the SDK's fields.
+  if (error instanceof SpanMqError && error.code !== "STORE_UNAVAILABLE") return isRefusal(error);
   return classifySendError(error).status === "rejected";
 }
 
