@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { DynamoDBClient, InternalServerError } from "@aws-sdk/client-dynamodb";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
+import { loadLogin } from "../../bridge/providers/amqp/credentials.ts";
 import { connect, SpanMqError } from "../../client/index.ts";
 import { readCredentialScope } from "../../local/services/credential-scope.ts";
 import { folderWith } from "../support/folder-with.ts";
@@ -95,6 +96,12 @@ describe("a role profile", () => {
     expect(calls[0]).toBe(`${region} sts KEYS`);
   });
 
+  test("reads a bridge's secret without its own region", async () => {
+    faults[profileRegion] = unavailable;
+    await loadLogin({ secretId: "login", region }, 20_000);
+    expect(calls.at(-1)).toBe(`${region} secretsmanager ROLE`);
+  });
+
   test("fails over from its own region", async () => {
     faults[profileRegion] = unavailable;
     const problems: string[] = [];
@@ -162,6 +169,22 @@ describe("connect without DynamoDB", () => {
       $metadata: { httpStatusCode: 500 },
       cause: { message: "try later" },
     });
+  });
+
+  test("keeps the code of a timeout", async () => {
+    const timeout = Object.assign(new Error("slow"), { name: "TimeoutError", code: "ETIMEDOUT" });
+    const send = vi.spyOn(DynamoDBClient.prototype, "send").mockRejectedValue(timeout);
+    onTestFinished(() => send.mockRestore());
+    expect(await connectWith(unavailable)).toBe(timeout);
+  });
+
+  test("throws the same error from the calls of an open connection", async () => {
+    const connection = await connect({ ...stubBroker, clientID: "app", onProblem: () => {} });
+    onTestFinished(connection.close);
+    faults[`${stubBroker.region} dynamodb`] = unavailable;
+    const error = { code: "STORE_UNAVAILABLE", name: "InternalServerError" };
+    await expect(connection.request("jobs", "1")).rejects.toMatchObject(error);
+    await expect(connection.subscribeDurable("news", "a", () => {})).rejects.toMatchObject(error);
   });
 
   test.for([

@@ -1,8 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { ConnectionOptions } from "node:tls";
 import * as z from "zod";
-import { toRequestHandler } from "../../../aws/shared/connection-pool.ts";
-import { PoolGroup } from "../../../aws/shared/pool-group.ts";
 import { BridgeConfigurationError } from "../../../core/jms-bridge/runner/provider.ts";
 import type { AmqpLogin, AmqpOptions } from "./options.ts";
 
@@ -18,6 +16,8 @@ export async function loadLogin(
   if ("password" in credentials) return checkLogin(credentials);
   if ("secretId" in credentials) {
     const { secretId, region } = credentials;
+    // Loaded on demand, because a bridge between two brokers needs no AWS SDK.
+    const { fetchSecret } = await import("../aws/secret.ts");
     return parseSecret(secretId, await fetchSecret(secretId, region, timeoutMs));
   }
   return {
@@ -51,35 +51,6 @@ function readVariable(name: string): string {
   throw new BridgeConfigurationError(
     `The environment variable ${name} is not set. The AMQP credentials refer to it.`,
   );
-}
-
-async function fetchSecret(
-  secretId: string,
-  configuredRegion: string | undefined,
-  timeoutMs: number,
-): Promise<string> {
-  // Loaded on demand, because a bridge between two brokers needs no AWS SDK.
-  const { GetSecretValueCommand, SecretsManagerClient } = await import(
-    "@aws-sdk/client-secrets-manager"
-  );
-  const region = secretId.startsWith("arn:") ? secretId.split(":")[3] : configuredRegion;
-  const requestHandler = toRequestHandler(new PoolGroup().createPool(), timeoutMs);
-  // The client passes these on to its credential chain, which must read the current keys.
-  const chainOptions = { ignoreCache: true, clientConfig: { requestHandler } };
-  const client = new SecretsManagerClient({
-    ...chainOptions,
-    requestHandler,
-    ...(region && { region }),
-  });
-  try {
-    const command = new GetSecretValueCommand({ SecretId: secretId });
-    const secret = await client.send(command, { abortSignal: AbortSignal.timeout(timeoutMs) });
-    return secret.SecretString ?? new TextDecoder().decode(secret.SecretBinary);
-  } catch (cause) {
-    throw new Error(`Cannot read the secret ${secretId} from Secrets Manager. ${cause}`, { cause });
-  } finally {
-    client.destroy();
-  }
 }
 
 function parseSecret(secretId: string, secret: string): AmqpLogin {
