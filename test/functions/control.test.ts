@@ -170,6 +170,33 @@ describe("control handler", () => {
     expect((await stateStore.read("effective", "queue://orders", "b:to-a"))?.value.version).toBe(7);
   });
 
+  test("drops only obsolete heartbeats while the table fails", async () => {
+    const { handler, stateStore } = await setUpHandler();
+    stateStore.read = () => Promise.reject(new Error("the table is down"));
+    const consumer = { id: "1", destination: "topic://news", priority: 0 };
+    const durable = { ...consumer, durable: { clientID: "app", subscriptionName: "s" } };
+    function announce(ref: string, sentAt: number, changes = {}) {
+      const state = {
+        connection: "c",
+        counter: 9,
+        consumers: [consumer],
+        closed: false,
+        ...changes,
+      };
+      const body = JSON.stringify({ event: "connection", state });
+      return { ...aRecord({ body }), ref, sentAt };
+    }
+    const kept = [
+      announce("recent", 900_000),
+      announce("closed", 1, { closed: true }),
+      announce("durable", 1, { consumers: [durable] }),
+    ];
+    expect(await handler(anSqsEvent([announce("obsolete", 1), ...kept]), aContext())).toEqual({
+      batchItemFailures: kept.map(({ ref }) => ({ itemIdentifier: ref })),
+    });
+    await expect(handler(anSqsEvent(kept), aContext())).rejects.toThrow("the table is down");
+  });
+
   test("retries a write conflict without back-off", async () => {
     const { handler, stateStore, redelivery } = await setUpHandler();
     stateStore.write = async () => "conflict";

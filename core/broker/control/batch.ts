@@ -1,7 +1,9 @@
 import type { DestinationKey } from "../../destination/destination.ts";
 import type { ControlEvent } from "../../model/events.ts";
 import type { BrokerRecord } from "../../model/records.ts";
+import { getConnectionPhase, leaseMs } from "../../presence/connection.ts";
 import { isDurable } from "../../presence/durable.ts";
+import { describeError } from "../health/faults.ts";
 import { journalSubscriptions } from "../standby/control.ts";
 import { ConflictError } from "../state/conflict.ts";
 import { findDowntime, recordUptime, withExtendedLeases } from "../state/downtime.ts";
@@ -69,11 +71,15 @@ export async function processControlBatch(
   records: readonly ControlRecord[],
   now: number,
 ): Promise<readonly ControlOutcome[]> {
-  const [broker, needsRecovery, uptime] = await Promise.all([
-    readBrokerRecord(ports.stateStore),
-    isRestored(ports),
-    uptimeRow(ports.stateStore).read(),
-  ]);
+  const state = await attempt(
+    Promise.all([
+      readBrokerRecord(ports.stateStore),
+      isRestored(ports),
+      uptimeRow(ports.stateStore).read(),
+    ]),
+  );
+  if (!state.ok) return failBatch(records, state.error, now);
+  const [broker, needsRecovery, uptime] = state.value;
   if (!broker) return deferEvents(records, "the deployment hasn't written its configuration yet");
   if (broker.closing !== undefined) return deferEvents(records, "the broker is being destroyed");
   const eventPorts = restrictsConsumers(broker.config) ? withQueueTags(ports) : ports;
@@ -185,6 +191,32 @@ function memoizeReconcile(ports: ControlPorts, broker: BrokerRecord, now: number
     results.set(cacheKey, result);
     return result;
   };
+}
+
+/** Throws, unless it can drop heartbeats. They would fill the queue while the table is down. */
+function failBatch(
+  records: readonly ControlRecord[],
+  error: unknown,
+  now: number,
+): readonly ControlOutcome[] {
+  if (!records.some((record) => isObsoleteHeartbeat(record, now))) throw error;
+  return records.map((record) => ({
+    ref: record.ref,
+    event: record.event.event,
+    verdict: isObsoleteHeartbeat(record, now) ? "dropped" : "retry",
+    why: describeError(error),
+  }));
+}
+
+/**
+ * A running client has sent later heartbeats, and any other is due for removal. Only a durable
+ * subscription outlasts that, and the retry may have to finish creating it.
+ */
+function isObsoleteHeartbeat({ event, sentAt }: ControlRecord, now: number): boolean {
+  if (event.event !== "connection" || event.state.closed) return false;
+  if (event.state.consumers.some(({ durable }) => durable && !durable.transient)) return false;
+  const phase = getConnectionPhase({ closed: false, leaseUntil: sentAt + leaseMs }, now);
+  return phase === "removed" || phase === "forgotten";
 }
 
 function toFailureVerdict({ event, sentAt }: ControlRecord, error: unknown, now: number): Verdict {
