@@ -1,5 +1,5 @@
 import { getQueueEndpoint } from "../../aws/shared/addresses.ts";
-import { getRetryEnd, isCatchingUpAfter } from "../../core/broker/health/faults.ts";
+import { getCatchUpEnd, isCatchingUpAfter } from "../../core/broker/health/faults.ts";
 import { listSharedQueues } from "../../core/broker/health/watch.ts";
 import { downtimeGraceMs, findDowntime } from "../../core/broker/state/downtime.ts";
 import { faultRows, uptimeRow } from "../../core/broker/state/rows.ts";
@@ -11,8 +11,8 @@ import type { BridgeInfo } from "../types/status.ts";
 const backlogMessages = 1_000;
 
 /**
- * Whether a broker has a backlog to route, or messages that a recent failure may have delayed. SQS
- * does not count those separately from new ones, so any message counts until their last retry.
+ * Whether a broker has messages that a recent failure may have delayed. SQS does not count those
+ * separately from new ones, so any message counts until their last retry.
  */
 export async function isCatchingUp(
   broker: AdminBroker,
@@ -28,19 +28,26 @@ export async function isCatchingUp(
     inputs.map((name) => readQueue(broker, getQueueEndpoint(own, name))),
   );
   const readings = results.flatMap((result) => ("value" in result ? [result.value] : []));
-  if (readings.some(({ depth }) => depth.waiting >= backlogMessages)) return true;
+  const hasBacklog = readings.some(({ depth }) => depth.waiting >= backlogMessages);
   const hasMessages =
     readings.some(({ depth }) => depth.waiting + depth.inFlight > 0) ||
     bridges.some(({ status }) => status?.state === "running" && (status.waiting || status.parked));
-  return hasMessages && hasFailedRecently(broker, now);
+  return hasMessages && hasFailedRecently(broker, hasBacklog, now);
 }
 
-async function hasFailedRecently({ stateStore }: AdminBroker, now: number): Promise<boolean> {
+async function hasFailedRecently(
+  { stateStore, record }: AdminBroker,
+  hasBacklog: boolean,
+  now: number,
+): Promise<boolean> {
   const [uptime, faults] = await Promise.all([
     uptimeRow(stateStore).read(),
     faultRows(stateStore).list(),
   ]);
-  const downtime = findDowntime(uptime?.value, now);
-  if (downtime && now < getRetryEnd(downtime.since, downtime.until - downtimeGraceMs)) return true;
-  return faults.some(({ value }) => isCatchingUpAfter(value, now));
+  // After a rollback to 0.4 or earlier, nothing updates the row.
+  const isCurrent = uptime && uptime.value.handledUpTo >= record.version;
+  const downtime = isCurrent ? findDowntime(uptime.value, now) : uptime?.value.downtime;
+  if (downtime && now < getCatchUpEnd(downtime.since, downtime.until - downtimeGraceMs, hasBacklog))
+    return true;
+  return faults.some(({ value }) => isCatchingUpAfter(value, now, hasBacklog));
 }

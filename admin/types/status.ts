@@ -102,7 +102,7 @@ export interface BrokerStatus {
   readonly connections: number;
   /** Messages that producers have sent and the broker has not routed yet. */
   readonly unrouted: number;
-  /** Set while the broker has a backlog to route, or messages that a failure may have delayed. */
+  /** Set while the broker has messages that a recent failure may have delayed. */
   readonly catchingUp?: boolean;
   /** Messages that wait for their delivery time. Absent if there are none. */
   readonly scheduled?: number;

@@ -60,17 +60,24 @@ async function runStatus(flags: StatusFlags, command: Command): Promise<void> {
   const status = await admin.status({ ...filter, maxQueues: flags.maxQueues });
   const { network, problems, healthy } = status;
   const passes = flags.strict ? problems.length === 0 : healthy;
-  const warnings = problems.length > 0 ? `, with ${pluralize(problems.length, "warning")}` : "";
-  const ending = filter.broker
-    ? ` at ${filter.broker}${warnings}. The other brokers were not checked.`
-    : `${warnings}.`;
-  const state = status.brokers.some(({ catchingUp }) => catchingUp) ? "catching up" : "healthy";
-  const verdict = passes ? `Network ${network} is ${state}${ending}` : "";
+  const verdict = passes ? formatVerdict(status, filter.broker) : "";
   const sections = [...formatTables(status), formatProblems(status, admin, flags), verdict];
   print(flags.json ? toJson(status) : sections.filter(Boolean).join("\n\n"));
   if (passes) return;
   abandonPendingCalls();
   throw new CliError(`Network ${network} has ${pluralize(problems.length, "problem")}.`);
+}
+
+/** Returns the last line of a status that passes. `broker` is set if only that one was checked. */
+export function formatVerdict(
+  { network, brokers, problems }: NetworkStatus,
+  broker?: string,
+): string {
+  const state = brokers.some(({ catchingUp }) => catchingUp) ? "catching up" : "healthy";
+  const warnings = problems.length > 0 ? `, with ${pluralize(problems.length, "warning")}` : "";
+  return broker
+    ? `Network ${network} is ${state} at ${broker}${warnings}. The other brokers were not checked.`
+    : `Network ${network} is ${state}${warnings}.`;
 }
 
 function formatTables({
@@ -88,7 +95,7 @@ function formatTables({
     formatTable([...brokers, ...unreachable], {
       BROKER: ({ broker }) => broker,
       REGION: ({ region }) => region,
-      STATE: (row) => ("error" in row ? "unreachable" : row.state),
+      STATE: formatState,
       DESTINATIONS: (row) => ("error" in row ? undefined : row.destinations),
       CONNECTIONS: (row) => ("error" in row ? undefined : row.connections),
       UNROUTED: (row) => ("error" in row ? undefined : row.unrouted),
@@ -118,6 +125,11 @@ function formatTables({
     }),
     formatSection(deadLetters, deadLetterColumns),
   ];
+}
+
+function formatState(row: BrokerStatus | UnreachableBroker): string {
+  if ("error" in row) return "unreachable";
+  return row.catchingUp ? `${row.state}, catching up` : row.state;
 }
 
 function formatScheduled(row: BrokerStatus | UnreachableBroker): string | undefined {

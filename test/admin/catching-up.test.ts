@@ -1,27 +1,56 @@
 import { expect, test } from "vitest";
+import { createAdmin } from "../../admin/connect.ts";
 import { isCatchingUp } from "../../admin/status/catching-up.ts";
+import { formatVerdict } from "../../cli/admin/status.ts";
 import { clearFault, reportFault } from "../../core/broker/health/faults.ts";
-import { createFakeBroker, region } from "./fake-broker.ts";
+import { uptimeRow } from "../../core/broker/state/rows.ts";
+import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
 
 const minuteMs = 60_000;
 
+function createBusyBroker(waiting: number, inFlight: number) {
+  const Attributes = {
+    ApproximateNumberOfMessages: String(waiting),
+    ApproximateNumberOfMessagesNotVisible: String(inFlight),
+  };
+  const input = { network: "n", brokers: { us: { region } } };
+  const broker = createFakeBroker(input, "us", ({ QueueUrl }: { QueueUrl: string }): object =>
+    QueueUrl.endsWith(broker.addresses.own.ingressQueue) ? { Attributes } : {},
+  );
+  return broker;
+}
+
 test.for([
   { rule: "is merely busy", waiting: 20, inFlight: 5_000, expected: false },
-  { rule: "has a backlog", waiting: 1_000, expected: true },
+  { rule: "has a burst to route", waiting: 50_000, expected: false },
   { rule: "has hidden messages after a fault", inFlight: 1, failed: 20, ago: 6, expected: true },
   { rule: "has no messages after a fault", failed: 20, ago: 1, expected: false },
   { rule: "is busy after the last retry", inFlight: 1, failed: 20, ago: 7, expected: false },
+  { rule: "has a backlog after a fault", waiting: 1_000, failed: 60, ago: 30, expected: true },
+  { rule: "has a burst long after a fault", waiting: 1_000, failed: 5, ago: 8, expected: false },
   { rule: "failed for over 12 hours", inFlight: 1, failed: 800, ago: 30, expected: true },
 ])("whether a broker that $rule is catching up", async (row) => {
   const { waiting = 0, inFlight = 0, failed = 0, ago = 0 } = row;
-  const broker = createFakeBroker({ network: "n", brokers: { us: { region } } }, "us", () => ({
-    Attributes: {
-      ApproximateNumberOfMessages: String(waiting),
-      ApproximateNumberOfMessagesNotVisible: String(inFlight),
-    },
-  }));
+  const broker = createBusyBroker(waiting, inFlight);
   const fault = { id: "send|t", what: "cannot send", resource: "t", error: "down", since: 0 };
   await reportFault(broker.stateStore, fault, failed * minuteMs);
   await clearFault(broker.stateStore, fault.id);
   expect(await isCatchingUp(broker, [], (failed + ago) * minuteMs)).toBe(row.expected);
+});
+
+test("a broker that has gone back to a version without an uptime row is not catching up", async () => {
+  const broker = createBusyBroker(0, 5);
+  await uptimeRow(broker.stateStore).write({ handledUpTo: broker.record.version - 1 }, undefined);
+  expect(await isCatchingUp(broker, [], 60 * minuteMs)).toBe(false);
+});
+
+test.for([
+  { downMs: 0, verdict: "Network n is healthy." },
+  { downMs: 20 * minuteMs, verdict: "Network n is catching up." },
+])("status says $verdict, with no problem that fails --strict", async ({ downMs, verdict }) => {
+  const broker = createBusyBroker(5_000, 5);
+  await uptimeRow(broker.stateStore).write({ handledUpTo: Date.now() - downMs }, undefined);
+  const status = await createAdmin(toNetwork([broker])).status();
+  expect(status.problems).toEqual([]);
+  expect(formatVerdict(status)).toBe(verdict);
 });

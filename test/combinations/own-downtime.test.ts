@@ -69,9 +69,8 @@ test.for([
   const repairedAt = Date.now();
   while (waiting > 0) {
     expect(Date.now() - repairedAt).toBeLessThan(outage.maxMs);
-    const { problems, brokers } = await admin.status();
+    const { brokers } = await admin.status();
     if (waiting === 0) break;
-    expect(problems.map(({ message }) => message).join()).toContain("us is catching up");
     expect(brokers[0]?.catchingUp).toBe(true);
     await sleep(5_000);
   }

@@ -72,6 +72,16 @@ test("draws an unreachable broker, and bridges that loop or leave the network", 
   await saveScreenshot(page, "unreachable");
 });
 
+test("says in the header that a broker is catching up", async () => {
+  const status = await admin.status();
+  const brokers = status.brokers.map((broker) => ({ ...broker, catchingUp: true }));
+  const catchingUp = { ...status, brokers, problems: [] };
+  const page = await openPage(await serve({ ...admin, status: async () => catchingUp }));
+  await expect
+    .poll(() => page.getByRole("banner").textContent(), longWait)
+    .toContain("catching up");
+});
+
 test("shows rates and their cost, and never shows an unknown rate as 0", async () => {
   const rates = (rate: number) => new Array(60).fill(rate);
   const eu: BrokerTraffic = {

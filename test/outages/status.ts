@@ -32,9 +32,12 @@ export async function watchStatus(world: World, timeline: Timeline): Promise<str
 
 /** Returns the errors of `status`, and its notices that a broker is catching up. */
 export async function listProblems({ connectAdmin }: World): Promise<string[]> {
-  const { problems } = await (await connectAdmin()).status();
+  const { problems, brokers } = await (await connectAdmin()).status();
   for (const { severity, message } of problems) traceEvent(`status: ${severity}: ${message}`);
-  return problems
-    .filter(({ severity, message }) => severity === "error" || message.includes("catching up"))
-    .map(({ message }) => message);
+  return [
+    ...problems.filter(({ severity }) => severity === "error").map(({ message }) => message),
+    ...brokers
+      .filter(({ catchingUp }) => catchingUp)
+      .map(({ broker }) => `${broker} is catching up`),
+  ];
 }

@@ -84,16 +84,20 @@ export function isOpen({ expiresAt }: FaultRecord, now: number): boolean {
   return now < expiresAt;
 }
 
-/** Whether a lasting fault has ended so recently that its messages may still wait for a retry. */
-export function isCatchingUpAfter(fault: FaultRecord, now: number): boolean {
+/** Whether a lasting fault has ended so recently that its messages may still wait. */
+export function isCatchingUpAfter(fault: FaultRecord, now: number, hasBacklog = true): boolean {
   const hasEnded = hasRecurred(fault) && !isOpen(fault, now);
-  return hasEnded && now < getRetryEnd(getFaultStart(fault), fault.seenAt);
+  return hasEnded && now < getCatchUpEnd(getFaultStart(fault), fault.seenAt, hasBacklog);
 }
 
-/** Returns when SQS has redelivered the messages that an outage hid, also those of crashes. */
-export function getRetryEnd(failedAt: number, repairedAt: number): number {
-  const hiddenMs = Math.max(getMaxBackOffMs(repairedAt - failedAt), 6 * maxHandlerTimeoutMs);
-  return repairedAt + hiddenMs + retryMarginMs;
+/**
+ * Returns when SQS has redelivered the messages that an outage hid, also those of crashes. A backlog
+ * may then take as long to route as it took to grow.
+ */
+export function getCatchUpEnd(failedAt: number, repairedAt: number, hasBacklog: boolean): number {
+  const outageMs = repairedAt - failedAt;
+  const hiddenMs = Math.max(getMaxBackOffMs(outageMs), 6 * maxHandlerTimeoutMs) + retryMarginMs;
+  return repairedAt + Math.max(hiddenMs, hasBacklog ? outageMs : 0);
 }
 
 /** Returns the time to show to an operator. */
