@@ -62,7 +62,6 @@ export function findProblems(
   for (const report of reports) {
     const { broker } = report.status;
     add(broker, "broker", checkBroker(report.status));
-    add(broker, "backlog", checkCatchingUp(report.status));
     for (const fault of report.faults) add(broker, "broker", describeFault(fault));
     for (const link of report.links) add(broker, "link", checkLink(link, now));
     for (const bridge of report.bridges) add(broker, "bridge", checkBridge(bridge, now));
@@ -86,12 +85,6 @@ function checkBroker({ broker, state, unreadQueues }: BrokerStatus): Finding {
   if (state === "closing") return toError(`Broker ${broker} is being destroyed.`, command);
   if (unreadQueues === 0) return undefined;
   return toWarning(`${unreadQueues} of the queues at ${broker} were not measured.`, command);
-}
-
-function checkCatchingUp({ broker, catchingUp }: BrokerStatus): Finding {
-  if (!catchingUp) return undefined;
-  const message = `Broker ${broker} is catching up on messages that a failure or a burst has delayed.`;
-  return toWarning(message, ["status", "--broker", broker]);
 }
 
 function describeFault({ broker, what, resource, error, since, orderOf }: BrokerFault): Finding {
