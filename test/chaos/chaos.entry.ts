@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { summariseOrder } from "../support/histories/order-gate.ts";
 import { parseWholeNumber } from "../support/histories/whole-number.ts";
+import { runBankCommand } from "./bank/command.ts";
 import { expectedFifoRows, expectedRows, fifoCoverageRuns, fullCoverageRuns } from "./coverage.ts";
 import { traceMessage } from "./network/trace.ts";
 import { runOrderCommand } from "./order/command.ts";
@@ -28,6 +29,7 @@ Exits with code 1 if they exceed the ceiling in test/support/histories/order-gat
   --kind order  run only the order scenario, which exempts no message from the order check.
                 Every third seed has a FIFO topic, and the others a FIFO queue with a home.
                 --trace then takes message numbers, such as 4,50, and also prints the incidents.
+  --kind bank   run only the bank, whose transactional handlers must leave every balance exact
   --seed S      first seed, incremented per run; a seed reproduces its run (default: random)
   --workers W   number of worker threads (default: 1)
   --trace BODY  trace this message through the seed's scenario, call by call (alias: --story)
@@ -47,8 +49,8 @@ function readOptions() {
     },
   });
   if (values.help) return "help";
-  if (values.kind !== undefined && values.kind !== "order")
-    throw new TypeError(`--kind must be "order", not "${values.kind}"`);
+  if (values.kind !== undefined && values.kind !== "order" && values.kind !== "bank")
+    throw new TypeError(`--kind must be "order" or "bank", not "${values.kind}"`);
   const runs = parseWholeNumber("runs", values.runs ?? "300");
   return {
     kind: values.kind,
@@ -63,6 +65,7 @@ try {
   const options = readOptions();
   if (options === "help") process.stdout.write(`${help}\n`);
   else if (options.kind === "order") process.exitCode = await runOrderCommand(options);
+  else if (options.kind === "bank") process.exitCode = await runBankCommand(options);
   else if (options.trace !== undefined)
     process.stdout.write(`${(await traceMessage(options.seed, options.trace)).join("\n")}\n`);
   else {

@@ -1,0 +1,141 @@
+import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
+import { toReceivedMessage } from "../../../client/consumer/message.ts";
+import {
+  type Connection,
+  type SendOptions,
+  type SpanMqMessage,
+  type TransactionHandler,
+  transactional,
+} from "../../../client/index.ts";
+import { collectEffects } from "../../../client/transaction/collect.ts";
+import { exposeHost, type TransactionHost } from "../../../client/transaction/host.ts";
+import { identify } from "../../../client/transaction/identity.ts";
+import { openOutbox, readPending, sendOutputs } from "../../../client/transaction/outbox.ts";
+import { toSendBody } from "../../../client/transaction/output.ts";
+import type { CommitStore } from "../../../client/transaction/store.ts";
+import { toDestination } from "../../../core/destination/destination.ts";
+import { connectionId } from "../../../core/ids.ts";
+import { encodeProducer } from "../../../core/message/encode/encode.ts";
+import type { Message } from "../../../core/message/message.ts";
+import { createMemoryCommitStore } from "../../../local/fake/commit-store.ts";
+import type { SimulatedNetwork } from "../../support/simulator/network.ts";
+import type { FaultInjector } from "../fault-injector.ts";
+
+export type HandlerKind = "transactional" | "plain";
+
+export const steps = ["read", "commit", "output", "markSent"] as const;
+export const stepFaults = ["crash before", "error", "crash after", "response lost"] as const;
+/** Each fault hits one call in this many. */
+const rarity = 16;
+const scope = "bank";
+
+interface World {
+  readonly net: SimulatedNetwork;
+  readonly injector: FaultInjector;
+  readonly kind: HandlerKind;
+}
+
+/** One region's accounts and handler. Each delivery runs in its own process, which can die. */
+export function createBranch(
+  { net, injector, kind }: World,
+  at: string,
+  handler: TransactionHandler<SpanMqMessage>,
+) {
+  const balances = new Map<string, number>();
+  const table = createMemoryCommitStore(apply);
+  /** Replaces random deduplication ids, so that a seed repeats its run. */
+  const idNumbers = new Map<string, number>();
+  let sendCount = 0;
+
+  function apply(writes: readonly TransactWriteItem[]): void {
+    for (const { Update } of writes) {
+      const account = Update?.Key?.id?.S ?? "";
+      const amount = Number(Update?.ExpressionAttributeValues?.[":amount"]?.N);
+      balances.set(account, (balances.get(account) ?? 0) + amount);
+    }
+  }
+
+  function sendToIngress(name: string, text: string, { deduplicationId: id }: SendOptions): void {
+    sendCount += 1;
+    if (id && !idNumbers.has(id)) idNumbers.set(id, sendCount);
+    const wire = encodeProducer({
+      destination: toDestination(name),
+      body: { type: "text", text },
+      ...(id && { deduplicationId: `${idNumbers.get(id)}` }),
+    });
+    const { own } = net.broker(at).where;
+    const order = { group: name, deduplicationId: `${sendCount}` };
+    if (name.endsWith(".fifo"))
+      net.cloud.queues.send(own.queueArn(own.ingressFifoQueue), wire, { order });
+    else net.cloud.queues.send(own.queueArn(own.ingressQueue), wire);
+  }
+
+  function startProcess() {
+    const call = createFaultyCaller(injector);
+    const store: CommitStore = {
+      ...table,
+      read: (key) => call("read", () => table.read(key)),
+      commit: (...args) => call("commit", () => table.commit(...args)),
+      markSent: (key) => call("markSent", () => table.markSent(key)),
+    };
+    const { config } = net.broker(at);
+    const host: TransactionHost = {
+      context: { id: connectionId(at), config, requireFeature() {}, onProblem() {} },
+      createStore: () => store,
+    };
+    const send = (name: string, text: string, options: SendOptions = {}) =>
+      call("output", () => sendToIngress(name, text, options));
+    const connection = { send, publish: send, ...exposeHost(host) } as unknown as Connection;
+    return { call, host, connection };
+  }
+
+  async function runHandler(message: SpanMqMessage): Promise<unknown> {
+    const { call, host, connection } = startProcess();
+    if (kind === "transactional")
+      return transactional(handler, { table: at, connection, scope })(message);
+    const { writes, outputs } = await collectEffects(host, (tx) => handler(message, tx));
+    await call("commit", () => apply(writes));
+    return Promise.all(outputs.map((each) => connection.send(each.destination, toSendBody(each))));
+  }
+
+  async function handle(decoded: Message): Promise<"done" | "again"> {
+    const message = toReceivedMessage(decoded, 1);
+    const isCommitted = async () => (await table.read(identify(message, scope).key)) !== undefined;
+    if (message.deadLetterId && (await isCommitted()))
+      injector.recordFault("redriven after its commit", "input");
+    try {
+      await runHandler(message);
+      return "done";
+    } catch {
+      // A dead-letter strategy can drop a message. Only the outbox then has its outputs.
+      const isDropped = (await isCommitted()) && injector.tryInject("dropped", "input", 4);
+      return isDropped ? "done" : "again";
+    }
+  }
+
+  /** Does what `spanmq outbox send` does. */
+  async function sendPending(): Promise<void> {
+    const outbox = openOutbox(startProcess().connection, at);
+    for await (const commit of readPending(outbox)) {
+      await sendOutputs(outbox, commit);
+      injector.recordFault("sent by an operator", "output");
+    }
+  }
+
+  return { balances, handle, sendPending };
+}
+
+/** Makes one process's calls. After a crash, none of them has an effect. */
+function createFaultyCaller(injector: FaultInjector) {
+  let isDead = false;
+  return async <T>(step: (typeof steps)[number], run: () => T | Promise<T>): Promise<T> => {
+    // Concurrent deliveries overtake each other here.
+    for (let turns = injector.draw("step delay") * 30; turns > 0; turns -= 1) await undefined;
+    if (isDead) throw new Error("the process has died");
+    const fault = stepFaults.find((name) => injector.tryInject(name, step, rarity));
+    if (!fault) return run();
+    isDead = fault.startsWith("crash");
+    if (fault === "crash after" || fault === "response lost") await run();
+    throw new Error(`${fault}: ${step}`);
+  };
+}
