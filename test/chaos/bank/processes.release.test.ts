@@ -5,6 +5,7 @@ import {
   PurgeQueueCommand,
   SetQueueAttributesCommand,
 } from "@aws-sdk/client-sqs";
+import { Grant } from "aws-cdk-lib/aws-iam";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { readNumber, readRow } from "../../../aws/dynamodb/rows.ts";
 import { createDynamoClients } from "../../../aws/shared/clients.ts";
@@ -16,6 +17,8 @@ import { connectionId } from "../../../core/ids.ts";
 import { startNetwork } from "../../../local/index.ts";
 import { runCli } from "../../cli/run-cli.ts";
 import { eventually } from "../../support/eventually.ts";
+import { createSession } from "../../support/iam/recorder.ts";
+import { createApplicationRole } from "../../support/iam/roles.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -24,18 +27,23 @@ const brokers = {
   us: { region: "us-east-1", queues: ["debits"] },
   eu: { region: "eu-west-1", queues: ["credits"] },
 };
+const bank = { network: "bank", brokers, links: ["us <-> eu"] };
 const commit = "TransactWriteItemsCommand";
 
-test("keeps the balances exact when handlers are killed at each step", async () => {
-  const network = await startNetwork(
-    { network: "bank", brokers, links: ["us <-> eu"] },
-    { tables: [{ name: "accounts", partitionKey: "id" }] },
+/** The test also reads the tables, and changes the queues. */
+function createRole(broker: string) {
+  return createApplicationRole(bank, broker, (grantee) =>
+    Grant.addToPrincipal({ grantee, actions: ["dynamodb:*", "sqs:*"], resourceArns: ["*"] }),
   );
+}
+
+test("keeps the balances exact when handlers are killed at each step", async () => {
+  const network = await startNetwork(bank, { tables: [{ name: "accounts", partitionKey: "id" }] });
   onTestFinished(() => network.stop());
 
   async function openBranch(broker: keyof typeof brokers, queue: string) {
     const { region } = brokers[broker];
-    const env = network.environmentFor(region);
+    const env = { ...network.environmentFor(region), ...createSession(createRole(broker)) };
     const { sqs, addresses } = await openContext(
       { network: "bank", broker, env },
       connectionId("test"),

@@ -168,7 +168,7 @@ test("commits once in the Lambda middleware", async () => {
     .use(spanmqMiddleware())
     .handler((event) => event.consume(transactional(pay, options)));
   for (let count = 0; count < 2; count += 1)
-    expect(await handler(createQueueEvent("payments", [input]), {} as never)).toEqual({
+    expect(await handler(createQueueEvent("payments", [input]) as never, {} as never)).toEqual({
       batchItemFailures: [],
     });
   expect(connection).toMatchObject({ writes: [put], sent: [{ text: "invoice" }] });
