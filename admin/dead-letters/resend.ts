@@ -13,7 +13,7 @@ import { withDeadLetterReason } from "../../core/message/dead-letter.ts";
 import { getMessageGroup, getSharedQueueGroup } from "../../core/message/group.ts";
 import type { WireMessage } from "../../core/message/message.ts";
 import { isPack } from "../../core/message/pack.ts";
-import { reviveDeadLetter } from "../../core/message/redrive.ts";
+import { getIdBeforeRedrives, reviveDeadLetter } from "../../core/message/redrive.ts";
 import {
   destinationAttribute,
   headerAttribute,
@@ -106,8 +106,9 @@ async function returnToSubscriber(
   const decoded = decodeMessage(broker, record, topic);
   if (!decoded) return "it cannot be decoded: choose a target with --to";
   const message = reviveDeadLetter(decoded, sha256(`redrive|${record.id}`).slice(0, 16));
-  // A new id starts a new delivery count.
-  const id = getDeduplicationId(message);
+  // A new id starts a new delivery count. Its first part lets `transactional` find a commit.
+  const publishedId = getIdBeforeRedrives(letter.originalId ?? message.id);
+  const id = getDeduplicationId({ ...message, id: publishedId });
   return deliverToSubscription(broker, parseQueueArn(letter.redriveTo), { ...message, id });
 }
 

@@ -1,5 +1,6 @@
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { failureCauseProperty } from "../../core/message/dead-letter.ts";
+import { getIdBeforeRedrives } from "../../core/message/redrive.ts";
 import type { ReceivedMessage } from "../consumer/message.ts";
 import { invalidArgument } from "../shared/errors.ts";
 
@@ -9,9 +10,6 @@ export interface Identity {
   readonly scope: string;
   readonly messageId: string;
 }
-
-/** Each redrive into a subscription appends its dead-letter id to the message id. */
-const redriveSuffixes = /(\.[0-9a-f]{16})+$/;
 
 /** Returns the identity that a message shares with its duplicates, redrives and replays. */
 export function identify(message: ReceivedMessage, givenScope: string | undefined): Identity {
@@ -25,7 +23,7 @@ export function identify(message: ReceivedMessage, givenScope: string | undefine
         'give transactional a scope that names this handler, such as "billing"',
     );
   const scope = givenScope ?? message.destination;
-  const messageId = message.id.replace(redriveSuffixes, "");
+  const messageId = getIdBeforeRedrives(message.id);
   const parts = [scope, messageId, getDeadLetterId(message) ?? ""];
   return { key: `tx|${sha256(JSON.stringify(parts))}`, scope, messageId };
 }
