@@ -1,6 +1,6 @@
 // What the manual promises, and its exceptions. No rule here looks at what became of a message.
 import { minuteMs, type Plan } from "./cases.ts";
-import { isNonDurable } from "./flows.ts";
+import { getStandbyMode, hasReceiver, isNonDurable, isTopic } from "./flows.ts";
 import type { Delivery } from "./ledger.ts";
 
 /** A plan with the times of its events. */
@@ -31,12 +31,25 @@ export function getRecoveryDeadline(timeline: Timeline): number {
   return getRecoveryStart(timeline) + recoveryMs + (hidesMessages ? visibilityTimeoutMs : 0);
 }
 
-export function getDeadline({ message }: Delivery, timeline: Timeline): number {
-  return Math.max(getRecoveryDeadline(timeline), message.dueAt + recoveryMs);
+/** A promoted `sync` standby delivers a queue's messages without waiting for the repair. */
+export function getDeadline({ message: { flow, dueAt } }: Delivery, timeline: Timeline): number {
+  const { promotedAt = Number.POSITIVE_INFINITY, repairedAt } = timeline;
+  const standbyDeadline = Math.max(promotedAt, dueAt) + recoveryMs;
+  const hasCopy = getStandbyMode(flow, timeline) === "sync" && !isTopic(flow);
+  if (hasCopy && standbyDeadline < repairedAt) return standbyDeadline;
+  return Math.max(getRecoveryDeadline(timeline), dueAt + recoveryMs);
 }
 
-export function mayBeRejected({ message }: Delivery, { failedAt, repairedAt }: Timeline): boolean {
-  return message.sentAt > failedAt - transitMs && message.sentAt < repairedAt;
+/** A send fails only with a service that stores it. A request also needs the broker's inbox. */
+export function mayBeRejected(
+  { message: { flow, sentAt } }: Delivery,
+  timeline: Timeline,
+): boolean {
+  const { failedAt, repairedAt, service } = timeline;
+  if (flow.from !== "us" || sentAt <= failedAt - transitMs || sentAt >= repairedAt) return false;
+  if (service === "s3") return flow.paddingBytes !== undefined;
+  if (service === "sns") return isTopic(flow);
+  return hasReceiver(flow, "replier") || (service === "sqs" && !isTopic(flow));
 }
 
 /** After `peerLease`, a link stops serving non-durable subscribers until the peer answers. */

@@ -1,5 +1,6 @@
 import { it } from "vitest";
-import { regions } from "../combinations/network.ts";
+import { buildArn } from "../../local/template/resource-type.ts";
+import { getAddresses, regions } from "../combinations/network.ts";
 import { seed } from "../support/seed.ts";
 import { sleep, sleepUntil } from "../support/virtual-aws/running-clock.ts";
 import { describeCase, minuteMs, type OutageCase, planRun } from "./cases.ts";
@@ -20,7 +21,7 @@ const maxWaitMs = 35 * minuteMs;
 
 /** Declares the test of one case. Its metadata has the recovery time. */
 export function testOutage(outage: OutageCase): void {
-  it(describeCase(outage), async ({ task }) => {
+  it(describeCase(outage), { timeout: 30 * minuteMs }, async ({ task }) => {
     const world = await startWorld(planRun(outage, seed));
     try {
       const { timeline, violations } = await runOutage(world);
@@ -44,6 +45,7 @@ async function runOutage(world: World): Promise<{ timeline: Timeline; violations
     plan.promotion && promoteAndEnd(world, timeline, moving).catch(String),
     failAndRepair(world, timeline),
     sendTraffic(sendRound, timeline),
+    skipControlRetries(world, timeline),
   ]);
   if (operatorError) violations.push(`the operator got ${operatorError}`);
 
@@ -89,6 +91,20 @@ async function failAndRepair({ aws }: World, timeline: Timeline): Promise<void> 
   if (timeline.startsCold) aws.restartFunctions();
   await sleepUntil(repairedAt);
   aws.restore(regions.us);
+}
+
+/**
+ * Without DynamoDB, control retries every heartbeat and probe each minute, so the cost of a run
+ * grows with the square of its length. In a long outage, those events wait unread until its last
+ * minutes. Ticks still run, and messages still use up their receives.
+ */
+async function skipControlRetries({ aws }: World, timeline: Timeline): Promise<void> {
+  if (timeline.service !== "dynamodb" || timeline.minutes < 60) return;
+  const control = buildArn("lambda", regions.us, `function:${getAddresses("us").controlRole}`);
+  await sleepUntil(timeline.failedAt + 10 * minuteMs);
+  aws.throttledFunctions.add(control);
+  await sleepUntil(timeline.repairedAt - 3 * minuteMs);
+  aws.throttledFunctions.delete(control);
 }
 
 /** Sends before, at the start of, during and after the outage, until the recovery must be over. */
