@@ -1,4 +1,5 @@
 import { App, CfnOutput, Duration, type Stack } from "aws-cdk-lib";
+import { AttributeType, TableV2 } from "aws-cdk-lib/aws-dynamodb";
 import { Runtime } from "aws-cdk-lib/aws-lambda";
 import { NodejsFunction, OutputFormat } from "aws-cdk-lib/aws-lambda-nodejs";
 import { AuditTable, BrokerStack, loadNetwork } from "spanmq/cdk";
@@ -10,15 +11,28 @@ const us = new BrokerStack(app, "Us", { network, broker: "us" });
 const eu = new BrokerStack(app, "Eu", { network, broker: "eu" });
 
 const api = createFunction(us, "src/api-function.ts", "handler");
-for (const name of Object.values(queues)) us.queue(name).addProducer(api);
+for (const name of [queues.orders, queues.reminders, queues.attachments])
+  us.queue(name).addProducer(api);
 new CfnOutput(us, "ApiUrl", { value: api.addFunctionUrl().url });
 
-const bill = createFunction(eu, "src/consumers.ts", "bill");
 const once = new AuditTable(eu, "Once");
-once.grantClaims(bill);
-bill.addEnvironment("ONCE_TABLE", once.tableName);
+const accounts = new TableV2(eu, "Accounts", {
+  partitionKey: { name: "email", type: AttributeType.STRING },
+});
 
+const bill = createFunction(eu, "src/billing-function.ts", "bill");
+once.grantTransactions(bill);
+accounts.grant(bill, "dynamodb:UpdateItem");
+bill.addEnvironment("ONCE_TABLE", once.tableName);
+bill.addEnvironment("ACCOUNTS_TABLE", accounts.tableName);
 eu.queue(queues.orders).addConsumer(bill);
+eu.queue(queues.invoices).addProducer(bill);
+
+const invoice = createFunction(eu, "src/consumers.ts", "invoice");
+once.grantClaims(invoice);
+invoice.addEnvironment("ONCE_TABLE", once.tableName);
+eu.queue(queues.invoices).addConsumer(invoice);
+
 eu.queue(queues.reminders).addConsumer(createFunction(eu, "src/consumers.ts", "remind"));
 eu.queue(queues.attachments).addConsumer(createFunction(eu, "src/consumers.ts", "archive"));
 

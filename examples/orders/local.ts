@@ -1,5 +1,6 @@
 // Runs both regions on this machine, places two orders, and loses a region during the second.
 import { setTimeout as sleep } from "node:timers/promises";
+import { GetItemCommand } from "@aws-sdk/client-dynamodb";
 import { connect } from "spanmq";
 import { connectAdmin } from "spanmq/admin";
 import { startNetwork } from "spanmq/testing";
@@ -11,8 +12,10 @@ const module = "src/consumers.ts";
 
 console.log("Starting us and eu...");
 const network = await startNetwork("network.jsonc", {
+  tables: [{ name: "accounts", partitionKey: "email" }],
   handlers: [
-    { broker: "eu", destination: queues.orders, module, export: "bill" },
+    { broker: "eu", destination: queues.orders, module: "src/billing-function.ts", export: "bill" },
+    { broker: "eu", destination: queues.invoices, module, export: "invoice" },
     { broker: "eu", destination: queues.reminders, module, export: "remind" },
     { broker: "eu", destination: queues.attachments, module, export: "archive" },
   ],
@@ -33,7 +36,7 @@ console.log("\nA customer submits an order twice, and attaches a file:");
 await placeOrder("o-1");
 await placeOrder("o-1");
 await api.request("/orders/o-1/attachments", { method: "POST", body: new Uint8Array(3_000_000) });
-await waitFor("billed 25 for o-1", "archived 3000000 bytes", "reminded ada@example.com of o-1");
+await waitFor("invoiced 25 for o-1", "archived 3000000 bytes", "reminded ada@example.com of o-1");
 
 console.log("\nRegion us fails before it has forwarded the next order:");
 network.fail("us", { service: "lambda" });
@@ -48,7 +51,11 @@ const admin = await connectAdmin({
   env: network.environmentFor("eu-west-1"),
 });
 await admin.promote({ from: "us", to: "eu" });
-await waitFor("billed 25 for o-2", "reminded ada@example.com of o-2");
+await waitFor("invoiced 25 for o-2", "reminded ada@example.com of o-2");
+
+const account = { TableName: "accounts", Key: { email: { S: "ada@example.com" } } };
+const { Item } = await network.clientsFor("eu-west-1").dynamodb.send(new GetItemCommand(account));
+console.log(`\nThe customer owes ${Item?.balance?.N}.`);
 await network.stop();
 
 async function placeOrder(id: string): Promise<void> {

@@ -105,13 +105,14 @@ describe("an app made by cdk init", () => {
 
     test("compiles and passes its unit tests", async () => {
       await orders.run(["npm", "run", "types"]);
-      expect(await orders.run(["npm", "test"])).toMatch(/pass 5\b/);
+      expect(await orders.run(["npm", "test"])).toMatch(/pass 6\b/);
     });
 
     test("synthesises functions that load without node_modules", async () => {
       await orders.run([...synth, "--output", "../orders-assembly"]);
       const assembly = new Project(join(workspace, "orders-assembly"));
-      const [consumers, api] = ["over the credit limit", "accepted an attachment"].map((text) =>
+      const texts = ["invoiced ", "over the credit limit", "accepted an attachment"];
+      const [consumers, billing, api] = texts.map((text) =>
         globSync("*/index.mjs", { cwd: assembly.folder }).find((file) =>
           assembly.read(file).includes(text),
         ),
@@ -122,7 +123,8 @@ describe("an app made by cdk init", () => {
           "--eval",
           `import("./${file}").then((m) => console.log(...Object.keys(m)))`,
         ]);
-      expect(await load(consumers)).toBe("archive bill remind");
+      expect(await load(consumers)).toBe("archive invoice remind");
+      await expect(load(billing)).rejects.toThrow("set SPANMQ_NETWORK");
       await expect(load(api)).rejects.toThrow("set SPANMQ_NETWORK");
     });
 
@@ -130,12 +132,13 @@ describe("an app made by cdk init", () => {
       const output = await orders.run(["npm", "start"]);
       const findTraces = (text: string) =>
         [...output.matchAll(new RegExp(`trace ([0-9a-f]{8})\\] ${text}`, "g"))].map(([, id]) => id);
+      expect(output).toContain("The customer owes 50.");
       expect(findTraces("accepted o-1")).toHaveLength(2);
       for (const [sent, handled] of [
-        ["accepted o-1", "billed 25 for o-1"],
+        ["accepted o-1", "invoiced 25 for o-1"],
         ["accepted o-1", "reminded ada@example.com of o-1"],
         ["accepted an attachment", "archived 3000000 bytes for o-1"],
-        ["accepted o-2", "billed 25 for o-2"],
+        ["accepted o-2", "invoiced 25 for o-2"],
         ["accepted o-2", "reminded ada@example.com of o-2"],
       ] as const)
         expect(findTraces(handled), output).toEqual([expect.toBeOneOf(findTraces(sent))]);

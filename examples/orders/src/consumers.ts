@@ -1,18 +1,15 @@
 import middy from "@middy/core";
-import { dynamoStore, spanmqMiddleware, UnrecoverableError } from "spanmq";
+import { dynamoStore, spanmqMiddleware } from "spanmq";
 import { Order } from "./order.ts";
 import { log } from "./telemetry.ts";
 
-const creditLimit = 10_000;
 const store = dynamoStore({ table: process.env.ONCE_TABLE ?? "once" });
 
-export const bill = middy()
+// An email cannot be part of a transaction. `once` skips duplicates, but a crash can repeat it.
+export const invoice = middy()
   .use(spanmqMiddleware({ schema: Order, once: { store, handlerTimeout: 30_000 } }))
   .handler((event) =>
-    event.consume(({ data: order }) => {
-      if (order.amount > creditLimit) throw new UnrecoverableError("over the credit limit");
-      log(`billed ${order.amount} for ${order.id}`);
-    }),
+    event.consume(({ data: order }) => log(`invoiced ${order.amount} for ${order.id}`)),
   );
 
 export const remind = middy()

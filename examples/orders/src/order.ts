@@ -8,6 +8,7 @@ export const Order = z.object({
 
 export const queues = {
   orders: "orders.new",
+  invoices: "orders.invoices",
   reminders: "orders.reminders",
   attachments: "orders.attachments",
 };
