@@ -1,3 +1,4 @@
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { PublishCommand, SubscribeCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -37,7 +38,8 @@ let endpoint: string;
 
 beforeAll(async () => {
   const handler = `c:jobs=${import.meta.dirname}/../local/handlers/plain.mjs#describeEnvironment`;
-  local = startCli(["local", "--handler", handler, "--port", "0", "--gateway", "--json"], { cwd });
+  const flags = ["--handler", handler, "--table", "entries:account:time", "--table", "users:id"];
+  local = startCli(["local", ...flags, "--port", "0", "--gateway", "--json"], { cwd });
   endpoint = JSON.parse(await local.waitFor("stdout", "\n")).environment.AWS_ENDPOINT_URL_SQS;
   clients = clientsFor(
     { sqs: endpoint, sns: endpoint, dynamodb: endpoint, ssm: endpoint, lambda: endpoint },
@@ -86,6 +88,24 @@ test("has a table for once", async () => {
   const handle = once(() => {}, { store, handlerTimeout: 30_000, scope: "billing" });
   expect(await handle({ id: "a" })).toMatchObject({ ran: true });
   expect(await handle({ id: "a" })).toEqual({ skipped: "duplicate" });
+});
+
+test("runs a transaction on the application's tables", async () => {
+  const { environment } = JSON.parse(await local.waitFor("stdout", "\n"));
+  const credentials = { accessKeyId: "test", secretAccessKey: "test" };
+  const dynamo = new DynamoDB({
+    region,
+    credentials,
+    endpoint: environment.AWS_ENDPOINT_URL_DYNAMODB,
+  });
+  const Item = { account: { S: "a" }, time: { S: "noon" } };
+  await dynamo.transactWriteItems({
+    TransactItems: [
+      { Put: { TableName: "entries", Item } },
+      { Put: { TableName: "users", Item: { id: { S: "a" } } } },
+    ],
+  });
+  expect(await dynamo.getItem({ TableName: "entries", Key: Item })).toMatchObject({ Item });
 });
 
 test("reports a dead-lettered message", async () => {
