@@ -129,10 +129,11 @@ function listTableAccesses(call: SdkCall): Access[] {
     return (input.TransactItems as object[])
       .flatMap((entry) => Object.entries(entry))
       .flatMap(([kind, input]) => listTableAccesses({ ...call, operation: `${kind}Item`, input }));
+  const index = input.IndexName ? `/index/${input.IndexName}` : "";
   return Object.entries(input.RequestItems ?? { [input.TableName]: input }).map(
     ([table, request]) => ({
       action: `dynamodb:${operation}`,
-      resource: toArn(call, table.startsWith("arn:") ? table : `table/${table}`),
+      resource: toArn(call, table.startsWith("arn:") ? table : `table/${table}`) + index,
       context: {
         "dynamodb:LeadingKeys": listItems(request).flatMap(
           (item) => (item?.pk ?? item?.claim)?.S ?? [],
