@@ -45,7 +45,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, figures, faults, order, regions, chaos, simulation, outages]
+        part: [tests, figures, faults, order, regions, chaos, simulation, outages, bank]
     steps:
       - uses: actions/checkout@v4
         with:
