@@ -71,8 +71,10 @@ export function toSendBody({ body }: Output): string | Uint8Array {
 export function toSendOptions({ options, properties, createdAt }: Output): GatewaySendOptions {
   const sendOptions = { ...options, properties: mapValues(properties, fromStoredProperty) };
   if (!options.timeToLive) return sendOptions;
-  const times = { timestamp: createdAt, expiration: createdAt + options.timeToLive };
-  return { ...sendOptions, [gatewayFields]: times };
+  const expiration = createdAt + options.timeToLive;
+  // The broker counts `expiration - timestamp` from the arrival, so that must be the time left.
+  const timestamp = Math.min(Date.now(), expiration - 1);
+  return { ...sendOptions, [gatewayFields]: { timestamp, expiration } };
 }
 
 function buildMessage(

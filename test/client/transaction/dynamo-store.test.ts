@@ -9,6 +9,7 @@ import {
   transactional,
 } from "../../../client/index.ts";
 import { openOutbox, readPending, sendOutputs } from "../../../client/transaction/outbox.ts";
+import { decodeSent } from "../decode-sent.ts";
 import { FakeBroker } from "../fake-broker.ts";
 import { startStubAws, stubBroker } from "../stub-aws.ts";
 
@@ -107,19 +108,36 @@ test.for([
   });
 });
 
-test("sends a stored output an hour later as a send at the commit would have", async () => {
+test("sends a stored output an hour later with its body, options and delivery time", async () => {
   const body = Uint8Array.of(0, 255);
   const properties = { long: 2n ** 60n, nan: Number.NaN, zero: -0, none: null, int: 1 };
-  const options = { properties, timeToLive: 90_000, deduplicationId: "d", type: "t" };
+  const options = { properties, deduplicationId: "d", type: "t" };
   const { broker, connection, handle, leavePending } = setUp((tx) =>
     tx.send("q", body, { ...options, delayMs: 60_000 }),
   );
-  await connection.send("q", body, { ...options, deliverAt: now + 60_000 });
   await leavePending();
   vi.setSystemTime(now + 3_600_000);
+  await connection.send("q", body, { ...options, deliverAt: now + 60_000 });
   await handle();
   expect(broker.sent[1]).toEqual(broker.sent[0]);
 });
+
+test.for([
+  { pendingMs: 0, expiresAfterMs: 90_000 },
+  { pendingMs: 30_000, expiresAfterMs: 90_000 },
+  { pendingMs: 3_600_000, expiresAfterMs: 3_600_001 },
+])(
+  "does not restart the timeToLive of an output that is pending for $pendingMs ms",
+  async ({ pendingMs, expiresAfterMs }) => {
+    const { broker, handle, leavePending } = setUp((tx) =>
+      tx.send("q", "m", { timeToLive: 90_000, delayMs: 60_000 }),
+    );
+    await leavePending();
+    vi.setSystemTime(now + pendingMs);
+    await handle();
+    expect(broker.sent.map(decodeSent)).toMatchObject([{ expiration: now + expiresAfterMs }]);
+  },
+);
 
 test("keeps and reports outputs whose message never returns, until they are sent", async () => {
   const { table, broker, connection, leavePending } = setUp();
