@@ -158,6 +158,54 @@ describe("a send with a token", () => {
     expect([remote.bodies(), local.bodies()]).toEqual([["m"], []]);
     expect(net.cloud.queues.peek(own.queueArn(own.ingressQueue))).toEqual([]);
   });
+
+  test("keeps its retry from a new consumer while the link rejects sends", async () => {
+    const net = await simulate(defineNetwork());
+    const remote = await consume(net, "b", orders);
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(1_000);
+    net.cut("a", "b");
+    const local = await consume(net, "a", orders, { priority: 5 });
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(20 * minute);
+    net.heal("a", "b");
+    await net.run(10 * minute);
+    expect([remote.bodies(), local.bodies()]).toEqual([["m"], []]);
+  });
+
+  test.for([
+    ["a", "b"],
+    ["b", "c"],
+    ["c", "a"],
+  ] as const)("is delivered once if its consumer moves from %s to %s", async ([from, to]) => {
+    const net = await simulate(defineNetwork());
+    const first = await consume(net, from, orders);
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(2_000);
+    await first.close();
+    const second = await consume(net, to, orders);
+    net.send("a", orders, ["m"], { token: "t" });
+    await net.run(20 * minute);
+    expect([first.bodies(), second.bodies()]).toEqual([["m"], []]);
+  });
+
+  test.for(["runs", "rejects sends"])(
+    "leaves no dead letter if its retry expires while the link %s",
+    async (link) => {
+      const net = await simulate(defineNetwork());
+      const reader = await consume(net, "b", orders);
+      const deadLetters = await consume(net, "a", "queue://ActiveMQ.DLQ");
+      const fields = { token: "t", expiration: net.now() + 10_000 };
+      net.send("a", orders, ["m"], fields);
+      await net.run(5_000);
+      if (link !== "runs") net.cut("a", "b");
+      net.send("a", orders, ["m"], fields);
+      await net.run(5 * minute);
+      net.heal("a", "b");
+      await net.run(10 * minute);
+      expect([reader.bodies(), deadLetters.bodies()]).toEqual([["m"], []]);
+    },
+  );
 });
 
 test("a link's removal waits longer for redeliveries if the broker has a batching window", async () => {
