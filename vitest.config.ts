@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 import { ClosingLineReporter } from "./test/support/closing-line-reporter.ts";
@@ -83,9 +84,9 @@ export default defineConfig(({ mode }) => ({
 }));
 
 function listProjects(mode: string): TestProjectConfiguration[] {
-  const byFolder = Object.entries(projects).map(([name, project]) =>
-    configure(name, project, mode),
-  );
+  const byFolder = readdirSync(join(import.meta.dirname, "test"), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && entry.name !== "brokers")
+    .map(({ name }) => configure(name, projects[name] ?? { timeoutMs: 60_000 }, mode));
   switch (mode) {
     case "brokers":
       return [configureBrokers({ include: [toGlob("brokers", "*")], exclude: [releaseFiles] })];
