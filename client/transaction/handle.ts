@@ -63,9 +63,13 @@ export function createHandler<Message extends ReceivedMessage>(
     return commit;
   }
 
-  return (message) => {
+  return async (message) => {
     // Lambda freezes timers between invocations, so a message also starts and awaits the check.
     const check = checkIfDue();
-    return handle(message).finally(() => check);
+    try {
+      return await handle(message);
+    } finally {
+      await check;
+    }
   };
 }

@@ -26,7 +26,7 @@ export function createSqsClient(region: string): SQSClient {
   return new SQSClient({ region, endpoint: unusedEndpoint, credentials, md5: false });
 }
 
-export function toQueueUrl(arn: string): string {
+function toQueueUrl(arn: string): string {
   return `${unusedEndpoint}/${arn.split(":").slice(-2).join("/")}`;
 }
 
