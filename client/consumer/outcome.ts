@@ -8,6 +8,11 @@ export type Outcome = "acknowledge" | "retry" | { readonly later: number };
 /** What a batch handler decided for one message. `error` counts as if its own handler threw it. */
 export type Verdict = Exclude<Outcome, "retry"> | { readonly error: unknown };
 
+interface BatchMessage {
+  readonly id: string;
+  readonly destination?: string;
+}
+
 /** Holds the verdicts of a `failed` list. `once` may come from a second copy of this package. */
 const verdictsKey = Symbol.for("spanmq.verdicts");
 const maxErrorLength = 300;
@@ -25,7 +30,7 @@ export function toOutcome(result: unknown): Exclude<Outcome, "retry"> {
 }
 
 /** Runs a batch handler, and returns each message's verdict in order. Never rejects. */
-export async function runBatch<M extends { readonly id: string }>(
+export async function runBatch<M extends BatchMessage>(
   handler: (messages: [M, ...M[]]) => unknown,
   messages: readonly M[],
 ): Promise<Verdict[]> {
@@ -37,7 +42,8 @@ export async function runBatch<M extends { readonly id: string }>(
     if (messages.length === 1) return [{ error }];
     // An `UnrecoverableError` does not name its message, and must not dead-letter the others.
     const shared = new BatchFailure(
-      `the handler failed on a batch of ${messages.length} messages: ${describeHandlerError(error)}`,
+      `${describeHandler(messages)} failed on a batch of ${messages.length} messages: ` +
+        describeHandlerError(error),
       error,
     );
     return messages.map(({ id }) => ({ error: isInvalidMessage(error, id) ? error : shared }));
@@ -49,14 +55,14 @@ export async function runBatch<M extends { readonly id: string }>(
  *
  * @throws SpanMqError `INVALID_RESULT` if it is unclear which messages succeeded.
  */
-export function toVerdicts(result: unknown, messages: readonly unknown[]): Verdict[] {
+export function toVerdicts(result: unknown, messages: readonly BatchMessage[]): Verdict[] {
   const outcome = toOutcome(result);
   if (hasKey(result, "batchItemFailures"))
     throw invalidResult("batchItemFailures: return { failed: [message] } instead");
   if (!hasKey(result, "failed")) return messages.map(() => outcome);
   const failed = parseFailed(result.failed, messages);
   const known = (result as { [verdictsKey]?: ReadonlyMap<unknown, Verdict> })[verdictsKey];
-  const text = `the handler returned ${failed.size} of ${messages.length} messages as failed`;
+  const text = `${describeHandler(messages)} returned ${failed.size} of ${messages.length} messages as failed`;
   const verdict = outcome === "acknowledge" ? { error: new BatchFailure(text) } : outcome;
   return messages.map((message) =>
     failed.has(message) ? (known?.get(message) ?? verdict) : "acknowledge",
@@ -92,6 +98,10 @@ export class BatchFailure extends SpanMqError {
 export function describeHandlerError(cause: unknown): string {
   const text = cause instanceof Error ? `${cause.name}: ${cause.message}` : inspect(cause);
   return text.slice(0, maxErrorLength).replace(/\p{C}+/gu, " ");
+}
+
+function describeHandler([first]: readonly BatchMessage[]): string {
+  return first?.destination ? `the handler of ${first.destination}` : "the handler";
 }
 
 function parseFailed(failed: unknown, messages: readonly unknown[]): ReadonlySet<unknown> {

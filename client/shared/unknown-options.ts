@@ -1,5 +1,7 @@
 import type { FailoverBroker, FailoverOptions } from "../failover/api.ts";
 import type { SendOptions } from "../producer/message.ts";
+import type { TransactionalOptions } from "../transaction/api.ts";
+import type { CloseOptions, ConsumeBatchOptions } from "../worker/api.ts";
 import { SpanMqError } from "./errors.ts";
 import type {
   BrowseOptions,
@@ -43,6 +45,12 @@ const consumerOptions = listKeys<ConsumeOptions & SubscribeOptions>({
   rateLimit: true,
   signal: true,
 });
+/** `consumeBatch` removes these before the check. */
+const batchOptions = listKeys<Omit<ConsumeBatchOptions, keyof ConsumeOptions>>({
+  maxMessages: true,
+  maxWaitMs: true,
+  maxBytes: true,
+});
 const knownOptions = {
   connect: listKeys<ConnectOptions>({
     network: true,
@@ -83,6 +91,8 @@ const knownOptions = {
   consumer: consumerOptions,
   browse: listKeys<BrowseOptions>({ selector: true, maxMessages: true, most: true }),
   ready: listKeys<ReadyOptions>({ timeout: true, signal: true }),
+  close: listKeys<CloseOptions>({ timeout: true }),
+  transactional: listKeys<TransactionalOptions>({ table: true, connection: true, scope: true }),
 };
 
 type OptionChecker = (kind: keyof typeof knownOptions, options: object | undefined) => void;
@@ -97,8 +107,9 @@ export function createOptionChecker(onProblem: (problem: Error) => void): Option
       const problem = `unknown ${kind} option ${JSON.stringify(name)}`;
       if (reported.has(problem)) continue;
       reported.add(problem);
+      const more = kind === "consumer" ? `. consumeBatch adds ${batchOptions.join(", ")}` : "";
       onProblem(
-        new SpanMqError(`${problem}: the options are ${known.join(", ")}`, {
+        new SpanMqError(`${problem}: the options are ${known.join(", ")}${more}`, {
           code: "UNKNOWN_OPTION",
         }),
       );

@@ -34,8 +34,10 @@ export async function collectEffects(
       throw invalidArgument("the transaction has ended: await all work before the handler returns");
   }
 
-  function write(item: TransactWriteItem): void {
+  function write(item: TransactWriteItem, ...rest: unknown[]): void {
     checkOpen();
+    if (rest.some((argument) => hasOneOf(argument, actionNames)))
+      throw invalidArgument("tx.write takes one write: call it once for each");
     checkWrite(item);
     if (writes.length === maxWrites)
       throw limitError(`${maxWrites} writes: divide the work among several messages`);

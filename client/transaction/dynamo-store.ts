@@ -66,7 +66,10 @@ export function createDynamoCommitStore(
         Item: toRow(commit),
         ConditionExpression: "attribute_not_exists(claim)",
       };
-      return call("confirm a transaction", (dynamo) => transact(dynamo, writes, { Put }));
+      // DynamoDB's error may not say which table failed.
+      const tables = [...new Set(writes.map((write) => getAction(write)?.TableName))].join(", ");
+      const subject = tables ? `a transaction that writes to ${tables}` : "a transaction";
+      return call(`confirm ${subject}`, (dynamo) => transact(dynamo, writes, { Put }));
     },
     async markSent(key) {
       const command = new PutItemCommand({ TableName: table, Item: toRow({ key }) });
@@ -90,6 +93,10 @@ export function createDynamoCommitStore(
       } while (start);
     },
   };
+}
+
+function getAction(write: TransactWriteItem): TransactWriteItem[keyof TransactWriteItem] {
+  return write.Put ?? write.Update ?? write.Delete ?? write.ConditionCheck;
 }
 
 function toRow({ key, pending }: Commit): Row {
@@ -133,7 +140,7 @@ function toHandlerError(
   const index = reasons.indexOf("ConditionalCheckFailed");
   const failed = writes[index];
   if (failed) {
-    const action = failed.Put ?? failed.Update ?? failed.Delete ?? failed.ConditionCheck;
+    const action = getAction(failed);
     return new SpanMqError(
       `the condition of write ${index + 1}, to table ${action?.TableName}, failed, so nothing ` +
         `was written or sent: ${action?.ConditionExpression}`,

@@ -1,7 +1,10 @@
 import type { ReceivedMessage, SpanMqMessage } from "../consumer/message.ts";
+import type { WorkerMessage } from "../consumer/signal.ts";
 import { invalidArgument, requireOptions } from "../shared/errors.ts";
+import { createOptionChecker } from "../shared/unknown-options.ts";
 import type { TransactionalOptions, TransactionHandler } from "./api.ts";
 import { createHandler } from "./handle.ts";
+import { getHost } from "./host.ts";
 
 /**
  * Wraps a handler so that its DynamoDB writes commit once per message, for 15 days and within one
@@ -19,7 +22,7 @@ import { createHandler } from "./handle.ts";
  * }, { table: "once", connection: eu }));
  */
 export function transactional<Message extends ReceivedMessage = SpanMqMessage>(
-  handler: TransactionHandler<Message>,
+  handler: TransactionHandler<Message & WorkerMessage>,
   options: TransactionalOptions,
 ): (message: Message) => Promise<{ readonly later: number } | undefined> {
   requireOptions("transactional", options);
@@ -30,5 +33,7 @@ export function transactional<Message extends ReceivedMessage = SpanMqMessage>(
     throw invalidArgument("table is missing: pass transactional the name of an AuditTable");
   if (scope !== undefined && (typeof scope !== "string" || !scope))
     throw invalidArgument('scope must be a name for this handler, such as "billing"');
-  return createHandler(handler, options);
+  createOptionChecker(getHost(options.connection).context.onProblem)("transactional", options);
+  // Every consumer passes a `signal`, even if its type omits it, as `spanmqMiddleware`'s does.
+  return createHandler(handler as TransactionHandler<Message>, options);
 }

@@ -4,6 +4,7 @@ import type { MessageHandler } from "../consumer/handler.ts";
 import { createClose, runOutsideHandler } from "../shared/closing.ts";
 import { SpanMqError } from "../shared/errors.ts";
 import type { ConsumeOptions } from "../shared/options.ts";
+import { createOptionChecker } from "../shared/unknown-options.ts";
 import { checkInteger, maxTimerMs } from "../shared/validation.ts";
 import { withDeadline } from "../shared/waiting.ts";
 import type { CloseOptions, SpanMqConsumer, WorkerConnection } from "./api.ts";
@@ -114,9 +115,18 @@ function createTimedClose(
   }
 
   return async (options) => {
+    reportIgnoredArgument(options, onProblem);
     const timeoutMs = options?.timeout;
     checkInteger("timeout", timeoutMs, 0, maxTimerMs);
     if (timeoutMs !== undefined) void enforceDeadline(timeoutMs);
     await close();
   };
+}
+
+/** `close` also serves as a listener, so a signal's name, an event or an error is not a mistake. */
+function reportIgnoredArgument(argument: unknown, onProblem: OnProblem): void {
+  if (typeof argument === "number" && argument > 0) {
+    const text = `close(${argument}) sets no deadline: pass { timeout: ${argument} }`;
+    onProblem(new SpanMqError(text, { code: "UNKNOWN_OPTION" }));
+  } else if (argument?.constructor === Object) createOptionChecker(onProblem)("close", argument);
 }

@@ -108,6 +108,12 @@ test.for([
   });
 });
 
+test("names the handler's tables when DynamoDB cannot find a table", async () => {
+  const { table, handle } = setUp();
+  table.beforeCommit.mockRejectedValue(named("ResourceNotFoundException"));
+  await expect(handle()).rejects.toThrow("a transaction that writes to bills");
+});
+
 test("sends a stored output an hour later with its body, options and delivery time", async () => {
   const body = Uint8Array.of(0, 255);
   const properties = { long: 2n ** 60n, nan: Number.NaN, zero: -0, none: null, int: 1 };

@@ -95,6 +95,8 @@ test.for<[string, (tx: Transaction) => unknown, string]>([
     (tx) => tx.write({ Put: { TableName: "t", Item: { id: "a" as never } } }),
     "INVALID_ARGUMENT",
   ],
+  // @ts-expect-error Each call takes one write.
+  ["two writes in one call", (tx) => tx.write(put, put), "INVALID_ARGUMENT"],
   ["a pattern", (tx) => tx.send("orders.>", ""), "INVALID_DESTINATION"],
   ["a delayed FIFO message", (tx) => tx.send("q.fifo", "", { delayMs: 5 }), "INVALID_ARGUMENT"],
 ])("refuses %s before the commit", async ([, add, code]) => {
@@ -104,6 +106,30 @@ test.for<[string, (tx: Transaction) => unknown, string]>([
   });
   expect(await deliver()).toMatchObject({ outcome: "retried", error: { code } });
   expect(connection).toMatchObject({ writes: [], sent: [] });
+});
+
+test("accepts tx.write as the callback of forEach", async () => {
+  const { connection, deliver } = await consume((_, tx) => [put].forEach(tx.write));
+  await deliver();
+  expect(connection.writes).toEqual([put]);
+});
+
+test("gives the handler a typed signal", async () => {
+  const { connection, options } = setUp();
+  await connection.consume(
+    "payments",
+    transactional(({ signal }, tx) => tx.send("q", `${signal.aborted}`), options),
+  );
+  await connection.deliver("payments", input);
+  expect(connection.sent).toMatchObject([{ text: "false" }]);
+});
+
+test("reports an unknown option", () => {
+  const { connection, options } = setUp();
+  transactional(pay, { ...options, region: "us-east-1" } as typeof options);
+  expect(connection.problems).toMatchObject([
+    { code: "UNKNOWN_OPTION", message: expect.stringContaining('"region"') },
+  ]);
 });
 
 test("refuses a write or send after the handler has returned", async () => {
