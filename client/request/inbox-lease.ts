@@ -8,6 +8,7 @@ import { sleep } from "../shared/waiting.ts";
 const minLeaseMs = 90_000;
 const checkValidMs = 60_000;
 const creationTimeoutMs = 60_000;
+const simultaneousMs = 1_000;
 const firstReadDelayMs = 50;
 const maxReadDelayMs = 500;
 
@@ -25,10 +26,18 @@ export function createLeaseCheck(
   onRecord: (record: ConnectionRecord) => void,
 ): () => Promise<void> {
   let checkedAt: number | undefined;
+  let startedAt = 0;
   let runningCheck: Promise<void> | undefined;
 
   async function ensureLease(): Promise<void> {
     if (checkedAt !== undefined && Date.now() - checkedAt < checkValidMs) return;
+    // An earlier check may fail because of an outage that had ended before this call.
+    const joinsLate = runningCheck !== undefined && Date.now() - startedAt > simultaneousMs;
+    await (joinsLate ? shareCheck().catch(shareCheck) : shareCheck());
+  }
+
+  async function shareCheck(): Promise<void> {
+    closed.throwIfAborted();
     runningCheck ??= checkLease().finally(() => {
       runningCheck = undefined;
     });
@@ -36,7 +45,7 @@ export function createLeaseCheck(
   }
 
   async function checkLease(): Promise<void> {
-    const startedAt = Date.now();
+    startedAt = Date.now();
     const record = checkedAt === undefined ? undefined : await readConnection(context);
     closed.throwIfAborted();
     const isLive = record?.inbox && record.leaseUntil - startedAt >= minLeaseMs;

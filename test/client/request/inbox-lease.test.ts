@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { createLeaseCheck } from "../../../client/request/inbox-lease.ts";
+import type { ConnectionContext } from "../../../client/shared/context.ts";
+import { sleep, startRunningClock } from "../../support/virtual-aws/running-clock.ts";
+
+it("checks the inbox again for a request that joined a check from before a repair", async () => {
+  startRunningClock(() => Number.POSITIVE_INFINITY);
+  let counter = 0;
+  // The broker never handles the first announcement.
+  const read = async () => (counter > 1 ? { value: { counter, inbox: true } } : undefined);
+  const context = {
+    config: { broker: "us" },
+    stateStore: { read },
+  } as unknown as ConnectionContext;
+  const ensureLease = createLeaseCheck(
+    context,
+    async () => ++counter,
+    new AbortController().signal,
+    () => {},
+  );
+  const results = await Promise.allSettled([
+    ensureLease(),
+    sleep(30_000).then(ensureLease),
+    sleep(40_000).then(ensureLease),
+  ]);
+  expect(results.map(({ status }) => status)).toEqual(["rejected", "fulfilled", "fulfilled"]);
+  expect(counter).toBe(2);
+});
