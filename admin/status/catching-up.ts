@@ -6,18 +6,21 @@ import { faultRows, uptimeRow } from "../../core/broker/state/rows.ts";
 import type { AdminBroker } from "../shared/broker.ts";
 import { readQueue } from "../shared/queues.ts";
 import type { BridgeInfo } from "../types/status.ts";
+import type { MeasuredQueue } from "./backlogs.ts";
 
 /** Dispatch normally takes a message at once, so this many visible ones are a backlog. */
 const backlogMessages = 1_000;
 
 /**
  * Whether a broker has messages that a recent failure may have delayed. SQS does not count those
- * separately from new ones, so any message counts until their last retry.
+ * separately from new ones, so any message counts until their last retry. That includes the
+ * messages of consumers, which also need SQS, and S3 for large bodies.
  */
 export async function isCatchingUp(
   broker: AdminBroker,
   bridges: readonly BridgeInfo[],
   now: number,
+  consumerQueues: readonly Pick<MeasuredQueue, "depth">[] = [],
 ): Promise<boolean> {
   const { own } = broker.addresses;
   const inputs = listSharedQueues(broker.config, own)
@@ -30,7 +33,9 @@ export async function isCatchingUp(
   const readings = results.flatMap((result) => ("value" in result ? [result.value] : []));
   const hasBacklog = readings.some(({ depth }) => depth.waiting >= backlogMessages);
   const hasMessages =
-    readings.some(({ depth }) => depth.waiting + depth.inFlight > 0) ||
+    [...readings, ...consumerQueues].some(
+      ({ depth }) => depth && depth.waiting + depth.inFlight > 0,
+    ) ||
     bridges.some(({ status }) => status?.state === "running" && (status.waiting || status.parked));
   return hasMessages && hasFailedRecently(broker, hasBacklog, now);
 }

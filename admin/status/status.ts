@@ -64,7 +64,7 @@ export async function readStatus(
       const { queues, status } = contents;
       const [standby, catchingUp] = await Promise.all([
         readStandbyReport(broker, { queues, unrouted: status.unrouted }),
-        isCatchingUp(broker, bridges, Date.now()),
+        isCatchingUp(broker, bridges, Date.now(), queues),
       ]);
       const report = { ...contents, links, bridges, faults, standby, homes };
       return [catchingUp ? { ...report, status: { ...status, catchingUp } } : report];

@@ -38,6 +38,16 @@ test.for([
   expect(await isCatchingUp(broker, [], (failed + ago) * minuteMs)).toBe(row.expected);
 });
 
+test("a broker is catching up while a consumer retries a message after a fault", async () => {
+  const broker = createBusyBroker(0, 0);
+  const fault = { id: "s3", what: "cannot call S3", resource: "bodies", error: "down", since: 0 };
+  await reportFault(broker.stateStore, fault, 20 * minuteMs);
+  await clearFault(broker.stateStore, fault.id);
+  const queues = [{ depth: { waiting: 0, inFlight: 1, delayed: 0 } }];
+  expect(await isCatchingUp(broker, [], 21 * minuteMs, queues)).toBe(true);
+  expect(await isCatchingUp(broker, [], 27 * minuteMs, queues)).toBe(false);
+});
+
 test("a broker that has gone back to a version without an uptime row is not catching up", async () => {
   const broker = createBusyBroker(0, 5);
   await uptimeRow(broker.stateStore).write({ handledUpTo: broker.record.version - 1 }, undefined);
