@@ -6,6 +6,8 @@ export interface SentMessage {
   readonly label: string;
   readonly sentAt: number;
   readonly dueAt: number;
+  /** Set until the send ends. A request does not tell when the broker has accepted it. */
+  isSending?: boolean;
   /** Why the send failed. Such a message need not arrive, but it may. */
   rejection?: string;
 }

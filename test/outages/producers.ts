@@ -24,6 +24,7 @@ export async function startProducers({ connect, ledger, plan }: World): Promise<
       return;
     }
     const method = destination.startsWith("topic://") ? "publish" : "send";
+    message.isSending = true;
     await connection[method](destination, toBody(message), {
       properties: { round },
       ...(flow.delayMs && { delayMs: flow.delayMs }),
@@ -40,7 +41,10 @@ export async function startProducers({ connect, ledger, plan }: World): Promise<
           // The broker has accepted such a message, although its standby has not.
           if (error.code !== "UNPROTECTED") message.rejection = `${error.code}: ${error.message}`;
         })
-        .finally(() => busyFifoFlows.delete(flow));
+        .finally(() => {
+          message.isSending = false;
+          busyFifoFlows.delete(flow);
+        });
     }
   };
 }

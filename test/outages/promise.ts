@@ -64,6 +64,16 @@ export function mayBeLost({ message, receiver }: Delivery, timeline: Timeline): 
   );
 }
 
+/**
+ * After `peerLease`, `eu` takes the consumer of a FIFO queue without a home for gone. If it has
+ * parked messages when that returns, it reports `parked-before-returns` for 15 minutes.
+ */
+export function getOrderReportEnd(timeline: Timeline): number {
+  const { service, failedAt, repairedAt } = timeline;
+  const reportsOrderRisk = service === "sqs" && repairedAt - failedAt > peerLeaseMs;
+  return reportsOrderRisk ? repairedAt + recoveryMs + 16 * minuteMs : repairedAt;
+}
+
 /** Returns how often the receiver may handle the message. */
 export function getMaxHandlings({ message, receiver }: Delivery, timeline: Timeline): number {
   const { failedAt, promotedAt, service } = timeline;

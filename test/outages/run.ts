@@ -7,7 +7,7 @@ import { describeCase, minuteMs, type OutageCase, planRun } from "./cases.ts";
 import { describeDelivery, listPending, listViolations, measureRecoveryMs } from "./check.ts";
 import { type Flow, isNonDurable, movesInPromotion, type Receiver } from "./flows.ts";
 import { type SendRound, startProducers } from "./producers.ts";
-import { getRecoveryDeadline, type Timeline } from "./promise.ts";
+import { getOrderReportEnd, getRecoveryDeadline, type Timeline } from "./promise.ts";
 import { promoteAndEnd } from "./promotion.ts";
 import { type Application, startApplication } from "./receivers.ts";
 import { listProblems, watchStatus } from "./status.ts";
@@ -55,6 +55,7 @@ async function runOutage(world: World): Promise<{ timeline: Timeline; violations
   while (listPending(ledger, timeline).length > 0 && Date.now() < timeline.repairedAt + maxWaitMs);
 
   for (const delivery of ledger.deliveries) traceEvent(`ledger: ${describeDelivery(delivery)}`);
+  await sleepUntil(getOrderReportEnd(timeline));
   for (const problem of await listProblems(world)) violations.push(`status still says: ${problem}`);
   violations.push(...listViolations(ledger, timeline), ...world.listDenials());
   return { timeline, violations };

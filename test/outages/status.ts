@@ -18,7 +18,7 @@ export async function watchStatus(world: World, timeline: Timeline): Promise<str
     await sleep(intervalMs);
     const problems = await listProblems(world);
     const waiting = listPending(world.ledger, timeline).find(
-      ({ message }) => message.dueAt < repairedAt,
+      ({ message }) => message.dueAt < repairedAt && !message.isSending,
     );
     if (!waiting) break;
     if (problems.length > 0) continue;
