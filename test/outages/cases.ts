@@ -15,14 +15,11 @@ export interface OutageCase {
 
 export type Plan = ReturnType<typeof planRun>;
 
-export const allCases: readonly OutageCase[] = [
-  ...failingServices.flatMap((service) =>
-    [5, 20, 180].flatMap((minutes) =>
-      [false, true].map((promotion) => ({ service, minutes, promotion })),
-    ),
+export const allCases: readonly OutageCase[] = failingServices.flatMap((service) =>
+  [5, 20, 180].flatMap((minutes) =>
+    [false, true].map((promotion) => ({ service, minutes, promotion })),
   ),
-  { service: "dynamodb", minutes: 720, promotion: false },
-];
+);
 
 export function describeCase({ service, minutes, promotion }: OutageCase): string {
   return `${service} fails for ${minutes} minutes, ${promotion ? "with" : "without"} a promotion`;

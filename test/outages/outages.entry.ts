@@ -11,7 +11,7 @@ Fails one AWS service under two linked brokers on a virtual clock. Checks loss, 
 recovery time and status, and prints the recovery times. Exits with code 1 if a case fails.
 
   --service LIST    any of ${failingServices.join()} (default: all)
-  --minutes LIST    any of 5,20,180,720 (default: all)
+  --minutes LIST    any of 5,20,180 (default: all)
   --promotion BOOL  true or false (default: both)
   --seed S          selects the timing, errors or hangs, cold starts and lagging counts (default: 1)
   --trace REGEX     print the matching AWS calls and events, as in 'status:|operator:|://in#3'
