@@ -1,5 +1,6 @@
 import { sha256 } from "../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
+import { uptimeRow } from "../core/broker/state/rows.ts";
 import type { BrokerLocation } from "../core/config/broker-config.ts";
 import type { NetworkInput } from "../core/config/define-network.ts";
 import type { Network } from "../core/config/network.ts";
@@ -126,6 +127,7 @@ export async function startNetwork(
   };
   let gateways: LocalGateways | undefined;
   try {
+    if (options.tick !== false) await startUptimeRecords(openStateStores(network, runtime));
     // The emulator shares its tables between regions.
     const { dynamodb } = runtime.clientsFor("us-east-1");
     if (onceTable) await createOnceTable(dynamodb, onceTable);
@@ -160,6 +162,12 @@ function openStateStores({ network, brokers }: Network, runtime: Runtime): State
       now: Date.now,
     }),
   );
+}
+
+/** A broker notices its own downtime only after its first tick, and a drill often starts sooner. */
+async function startUptimeRecords(stores: readonly StateStore[]): Promise<void> {
+  for (const store of stores)
+    await uptimeRow(store).tryWrite({ handledUpTo: Date.now() }, undefined);
 }
 
 /** Returns the lag that the brokers allow for. Even exact counts need a second for sends to end. */
