@@ -45,16 +45,14 @@ export function runLaterReadScenario(
     for (const minutes of [4, 6, 6, 2]) {
       // Raises the receive count, which the client must not mistake for the stored count.
       await receiveBatch(network.clients("us").sqs, queueUrl("us", "q-retried"));
-      network.advanceClock(minutes * 60_000);
-      await network.tick();
+      await network.tickFor(minutes);
     }
 
     const inbox = await consumeEverything(network);
     await network.runFor(4);
     await network.tick();
     const nonEmptyQueues = await waitForEmptyQueues(network);
-    network.advanceClock(2 * 60_000);
-    await network.tick();
+    await network.tickFor(2);
     const remaining = await listQueues(sqs, "eu");
     return {
       pausedBridge,

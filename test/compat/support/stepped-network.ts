@@ -216,6 +216,16 @@ export class SteppedNetwork {
     await this.runFor(4);
   }
 
+  /** Advances the clock with a tick each minute. A broker counts a gap in its ticks as downtime. */
+  async tickFor(minutes: number): Promise<void> {
+    for (let minute = 0; minute < minutes; minute += 1) {
+      this.advanceClock(60_000);
+      for (const broker of brokers) await this.invoke(broker, "control", { tick: true });
+      await this.runUntilIdle();
+    }
+    await this.runFor(4);
+  }
+
   /**
    * Runs the handlers until a client call that waits for them has finished. The clock advances by
    * `stepMs` in each round.
