@@ -77,7 +77,7 @@ export async function sendLateCopies(job: PromoteJob, keep: KeepLease): Promise<
   return sendLacking(job, existing, keep);
 }
 
-/** Whoever sends a primary's copies to subscriptions holds this lease. */
+/** The task that sends a primary's copies to subscriptions holds this lease. */
 export function getSubscriptionsLease(primary: string): string {
   return `subscriptions|${primary}`;
 }
