@@ -15,7 +15,7 @@ import {
   maxIngressBytes,
 } from "../constructs/queue.ts";
 import { addControlQueuePolicy } from "../iam/control-queue.ts";
-import { admitPartners } from "../iam/markers.ts";
+import { admitPartners, admitPrimaries } from "../iam/markers.ts";
 import { allowRoles, denyOthers } from "../iam/policies.ts";
 import { publishedDemandCondition, rowReadActions } from "../iam/scopes.ts";
 
@@ -67,9 +67,10 @@ export class BrokerResources extends Construct {
       ...(topology.peers.length > 0 && { resourcePolicy: createPeerReadPolicy(topology) }),
     });
     this.brain = this.stateTable;
+    const routePolicy = createRouteTablePolicy(topology, bridges);
     this.audit = new AuditTable(this, "Audit", {
       tableName: local.auditTable,
-      resourcePolicy: admitPartners(topology, createRouteTablePolicy(topology, bridges)),
+      resourcePolicy: admitPrimaries(topology, admitPartners(topology, routePolicy)),
     });
     // The guard turns the protection on, so `false` in the template would be reported as drift.
     (this.audit.node.defaultChild as CfnTable).deletionProtectionEnabled = undefined;

@@ -1,8 +1,10 @@
 import { AccountPrincipal, PolicyDocument, PolicyStatement } from "aws-cdk-lib/aws-iam";
-import { allMarkersCondition } from "../access/cancellations.ts";
+import { listPrimariesOf } from "../../core/config/standby.ts";
+import { allMarkersCondition, getMarkerReadPermission } from "../access/cancellations.ts";
 import type { Topology } from "../config/topology.ts";
+import { allowRoles } from "./policies.ts";
 
-/** Extends the audit table's policy, so that a partner in another account can use its markers. */
+/** Extends the audit table's policy, so that a partner's clients in another account can cancel. */
 export function admitPartners(
   { local }: Topology,
   policy: PolicyDocument | undefined,
@@ -15,10 +17,28 @@ export function admitPartners(
     new PolicyStatement({
       sid: "AdmitCancellations",
       principals: [...accounts].map((account) => new AccountPrincipal(account)),
-      actions: ["dynamodb:UpdateItem", "dynamodb:GetItem", "dynamodb:BatchGetItem"],
+      actions: ["dynamodb:UpdateItem"],
       resources: [local.tableArn(local.auditTable)],
       conditions: allMarkersCondition,
     }),
   );
+  return document;
+}
+
+/** Extends a standby's audit table policy, so that its primaries' dispatch can read the markers. */
+export function admitPrimaries(
+  { config, local, getAddresses }: Topology,
+  policy: PolicyDocument | undefined,
+): PolicyDocument | undefined {
+  const primaries = listPrimariesOf(config, config.broker).map(getAddresses);
+  if (primaries.length === 0) return policy;
+  const statement = allowRoles({
+    actions: getMarkerReadPermission(local).actions,
+    resource: local.tableArn(local.auditTable),
+    roleArns: primaries.map((primary) => primary.roleArn(primary.dispatchRole)),
+    conditions: allMarkersCondition,
+  });
+  const document = policy ?? new PolicyDocument();
+  document.addStatements(statement.copy({ sid: "AdmitPrimaries" }));
   return document;
 }

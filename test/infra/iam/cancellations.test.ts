@@ -4,7 +4,7 @@ import { getBrokerConfig } from "../../../core/config/network.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { buildPolicyDocument, type GrantSelection } from "../../../infra/access/policy-document.ts";
 import { getTopology, type Topology } from "../../../infra/config/topology.ts";
-import { admitPartners } from "../../../infra/iam/markers.ts";
+import { admitPartners, admitPrimaries } from "../../../infra/iam/markers.ts";
 import { parseValidNetwork } from "../../core/config/parse.ts";
 
 function describeBroker(broker: string, eu: object = {}): Topology {
@@ -52,7 +52,7 @@ test("an audit table admits the markers of a partner in another account", () => 
   const policy = admitPartners(describeBroker("eu", { account: "222222222222" }), undefined);
   expect(new Stack().resolve(policy).Statement).toMatchObject([
     {
-      Action: ["dynamodb:UpdateItem", "dynamodb:GetItem", "dynamodb:BatchGetItem"],
+      Action: "dynamodb:UpdateItem",
       Principal: { AWS: { "Fn::Join": ["", expect.arrayContaining([":iam::111111111111:root"])] } },
       Condition: { "ForAllValues:StringLike": { "dynamodb:LeadingKeys": ["cancelled|*"] } },
     },
@@ -69,3 +69,22 @@ test.for([
   );
   expect(JSON.stringify(writes).includes("job#*")).toBe(expected);
 });
+
+test.for(["111111111111", "222222222222"])(
+  "a standby in account %s lets only its primary's dispatch read its markers",
+  (account) => {
+    expect(admitPrimaries(describeBroker("us", { account }), undefined)).toBeUndefined();
+    const policy = admitPrimaries(describeBroker("eu", { account }), undefined);
+    expect(new Stack().resolve(policy).Statement).toMatchObject([
+      {
+        Action: ["dynamodb:GetItem", "dynamodb:BatchGetItem"],
+        Condition: {
+          ArnLike: {
+            "aws:PrincipalArn": ["arn:aws:iam::111111111111:role/spanmq-shop-us-dispatch"],
+          },
+          "ForAllValues:StringLike": { "dynamodb:LeadingKeys": ["cancelled|*"] },
+        },
+      },
+    ]);
+  },
+);
