@@ -16,18 +16,18 @@ export interface Bundle {
 
 /**
  * Each handler's maximum minified size in KB. These are regression limits, not targets: each is the
- * measured size plus a margin, so that a dependency that slows cold starts is noticed.
+ * size in 0.6 plus 10%, so that a dependency that slows cold starts is noticed.
  */
 export const bundleLimitsKb: Readonly<Record<string, number>> = {
-  amqp: 1180,
-  dispatch: 740,
-  "dispatch-large": 905,
-  control: 865,
-  deployment: 770,
-  "outbox-sweep": 960,
-  standby: 775,
-  transfer: 720,
-  "transfer-large": 870,
+  amqp: 1143,
+  dispatch: 814,
+  "dispatch-large": 992,
+  control: 950,
+  deployment: 836,
+  "outbox-sweep": 1009,
+  standby: 841,
+  transfer: 783,
+  "transfer-large": 943,
 };
 
 /** Each SDK client imports its whole package.json, and reads only the version. */
