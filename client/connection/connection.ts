@@ -44,6 +44,8 @@ export interface ConnectionParts {
   readonly temporaries: TemporaryDestinations;
   /** Describes what the consumers of queues with a home are still waiting for. */
   listHomeBlockers(): string[];
+  /** Call it while waiting for the broker, which may have lost the last announcement. */
+  repeatAnnouncement(): void;
   /** Like `send` and `publish`, but it leaves the standby's copy to the caller. */
   submit(
     method: "send" | "publish",
@@ -70,7 +72,7 @@ export function createConnectionParts(
   const producer = createProducer(context);
   const cancel = createCanceller(context);
   const consumers = new ConsumerRegistry(context, closing.signal);
-  const inbox = new Inbox(context, () => consumers.announceInbox());
+  const inbox = new Inbox(context, consumers);
   const temporaries = new TemporaryDestinations(context, inbox);
   const requester = new Requester(
     {
@@ -237,5 +239,6 @@ export function createConnectionParts(
     return trackSend(() => producer[method](destination, body, options, linger), options);
   };
   const listHomeBlockers = (): string[] => consumers.listHomeBlockers();
-  return { connection, inbox, temporaries, listHomeBlockers, submit };
+  const repeatAnnouncement = (): void => consumers.repeatAnnouncement();
+  return { connection, inbox, temporaries, listHomeBlockers, repeatAnnouncement, submit };
 }

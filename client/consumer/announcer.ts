@@ -1,6 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
-import type { ConsumerSpec, StoppedConsumer } from "../../core/presence/presence.ts";
+import type {
+  ConnectionState,
+  ConsumerSpec,
+  StoppedConsumer,
+} from "../../core/presence/presence.ts";
 import { TaskSet } from "../async/tasks.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
@@ -9,6 +13,8 @@ import { FailureTracker } from "./failures.ts";
 
 /** A consumer that closes faster than this needs only its last announcement. */
 const slowCloseMs = 250;
+/** A caller that waits a minute for the broker therefore has four attempts. */
+const repeatMs = 15_000;
 
 export interface AnnouncedConsumer {
   spec: ConsumerSpec;
@@ -36,6 +42,7 @@ export class Announcer {
   /** The stopped consumers of the last announcement, as JSON. */
   #lastStopped = "[]";
   #slowCloseTimer: NodeJS.Timeout | undefined;
+  #last: { readonly state: ConnectionState; readonly sentAt: number } | undefined;
 
   constructor(context: ConnectionContext, registrations: ReadonlyMap<string, AnnouncedConsumer>) {
     this.#context = context;
@@ -44,7 +51,7 @@ export class Announcer {
 
   /** Sends the full list of consumers and returns the announcement's sequence number. */
   async announce(): Promise<number> {
-    const { id, clientID, clientName: name, config, events } = this.#context;
+    const { id, clientID, clientName: name } = this.#context;
     this.count += 1;
     const consumers = [...this.#registrations.values()]
       .filter(({ isPending }) => !isPending)
@@ -69,18 +76,19 @@ export class Announcer {
       ...(stopped.length > 0 && !this.isClosed && { stopped }),
       client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },
     } as const;
-    try {
-      await this.#announcements.run(() =>
-        events.send([{ to: config.broker, event: { event: "connection", state } }]),
-      );
-      this.lastSent = Math.max(this.lastSent, state.counter);
-      return state.counter;
-    } catch (cause) {
-      throw new SpanMqError(`could not announce consumers to broker ${config.broker}: ${cause}`, {
-        code: "ANNOUNCE_FAILED",
-        cause,
-      });
-    }
+    return this.#send(state);
+  }
+
+  /**
+   * Sends the last announcement again, at most every 15 seconds. Call it while waiting for the
+   * broker: if control crashes, SQS hides the announcement for longer than any caller waits.
+   *
+   * The copy keeps its sequence number. A new number would keep a wait ahead of a slow broker.
+   */
+  repeatIfOverdue(): void {
+    if (!this.#last || this.isClosed || Date.now() - this.#last.sentAt < repeatMs) return;
+    // The caller's timeout reports a failure that lasts.
+    this.#send(this.#last.state).catch(() => {});
   }
 
   /** Tells the broker if a consumer has paused or resumed. Each lease renewal repeats that. */
@@ -100,6 +108,23 @@ export class Announcer {
   /** Waits for the announcements that are under way. */
   drain(): Promise<void> {
     return this.#announcements.drain();
+  }
+
+  async #send(state: ConnectionState): Promise<number> {
+    const { config, events } = this.#context;
+    this.#last = { state, sentAt: Date.now() };
+    try {
+      await this.#announcements.run(() =>
+        events.send([{ to: config.broker, event: { event: "connection", state } }]),
+      );
+      this.lastSent = Math.max(this.lastSent, state.counter);
+      return state.counter;
+    } catch (cause) {
+      throw new SpanMqError(`could not announce consumers to broker ${config.broker}: ${cause}`, {
+        code: "ANNOUNCE_FAILED",
+        cause,
+      });
+    }
   }
 
   #listStopped(): StoppedConsumer[] {

@@ -30,6 +30,7 @@ import type { ConnectionContext } from "../broker/context.ts";
 import { proveGrants } from "../broker/grants.ts";
 import { invalidArgument, SpanMqError } from "../errors/errors.ts";
 import { parseDestinationOrThrow } from "../message/outgoing.ts";
+import type { Announcer } from "./announcer.ts";
 
 const responseTimeoutMs = 60_000;
 /**
@@ -91,7 +92,7 @@ export async function resolveDurableTopic(
 export async function acquireDurable(
   { id, config, stateStore }: ConnectionContext,
   spec: DurableConsumer,
-  announce: () => Promise<number>,
+  announcer: Pick<Announcer, "announce" | "repeatIfOverdue">,
   signals: Signals,
 ): Promise<ConsumerSpec> {
   const existing = (await durableRows(stateStore).read(getDurableId(spec.durable)))?.value;
@@ -100,7 +101,7 @@ export async function acquireDurable(
   let admitted: ConsumerSpec | undefined;
   let sequenceNumber: number | undefined;
   await waitUntil(async (elapsedMs) => {
-    sequenceNumber ??= await announce();
+    sequenceNumber ??= await announcer.announce();
     const stored = await connectionRows(stateStore).read(id);
     // `counter` is the latest announcement that the broker has processed.
     if (stored && stored.value.counter >= sequenceNumber) {
@@ -115,6 +116,7 @@ export async function acquireDurable(
       // Announce again, because the previous subscriber may be closing.
       sequenceNumber = undefined;
     }
+    announcer.repeatIfOverdue();
     if (elapsedMs < responseTimeoutMs) return false;
     throw new SpanMqError(
       `broker ${config.broker} did not confirm ${describeSubscription(spec.durable)} ` +

@@ -36,13 +36,19 @@ export async function waitsForQueueName(context: ConnectionContext): Promise<boo
   return blockers.some(isNameBlocked);
 }
 
-/** Describes what the consumers of the numbered announcement are still waiting for. */
+/**
+ * Describes what the consumers of the numbered announcement are still waiting for.
+ *
+ * @param onUnprocessed Called if control has not finished with that announcement.
+ */
 export async function readBlockers(
   { id, stateStore }: ConnectionContext,
   sequenceNumber: number,
+  onUnprocessed?: () => void,
 ): Promise<string[]> {
   const blockers = await findReadinessBlockers(stateStore, sha256, id, sequenceNumber, Date.now());
   const denial = blockers.find(({ isDenied }) => isDenied);
   if (denial) throw new SpanMqError(denial.for, { code: "ACCESS_DENIED" });
+  if (blockers.some(({ destination }) => destination === "")) onUnprocessed?.();
   return blockers.map((blocker) => `${blocker.destination} ${blocker.for}`.trim());
 }

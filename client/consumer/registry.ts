@@ -71,8 +71,9 @@ export class ConsumerRegistry {
     this.checkGrants();
     if ([...this.#registrations.values()].some(({ isPending }) => isPending))
       return ["its consumers to be announced"];
-    const announced =
-      this.#registrations.size > 0 ? await readBlockers(this.#context, this.#announcer.count) : [];
+    if (this.#registrations.size === 0) return this.listHomeBlockers();
+    const repeat = (): void => this.repeatAnnouncement();
+    const announced = await readBlockers(this.#context, this.#announcer.count, repeat);
     return [...announced, ...this.listHomeBlockers()];
   }
 
@@ -177,6 +178,7 @@ export class ConsumerRegistry {
       const stored = await connectionRows(stateStore).read(id);
       const { counter = 0, unjudged = [] } = stored?.value ?? {};
       if (counter >= this.#announcer.lastSent && unjudged.length === 0) return [];
+      this.repeatAnnouncement();
       return [`broker ${config.broker} to process the consumers of connection ${id}`];
     };
     return waitUntilReady(listBlockers, { signal });
@@ -206,6 +208,11 @@ export class ConsumerRegistry {
   announceInbox(): Promise<number> {
     this.#announcer.hasInbox = true;
     return this.#announcer.announce();
+  }
+
+  /** Call it while waiting for the broker, which may have lost the last announcement. */
+  repeatAnnouncement(): void {
+    this.#announcer.repeatIfOverdue();
   }
 
   /** Stops polling and waits for the running handlers. Lease renewal continues meanwhile. */
@@ -292,10 +299,7 @@ export class ConsumerRegistry {
     }
     if (registration.denial) throw registration.denial;
     const [admitted] = await Promise.all([
-      acquireDurable(this.#context, spec, () => this.#announcer.announce(), [
-        this.#closing,
-        signal,
-      ]),
+      acquireDurable(this.#context, spec, this.#announcer, [this.#closing, signal]),
       spec.durable.transient ? undefined : reportDurableElsewhere(this.#context, spec),
     ]);
     return admitted;

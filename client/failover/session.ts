@@ -22,6 +22,7 @@ export class BrokerSession {
   readonly temporaries: TemporaryDestinations;
   readonly submit: ConnectionParts["submit"];
   readonly listHomeBlockers: ConnectionParts["listHomeBlockers"];
+  readonly #repeatAnnouncement: ConnectionParts["repeatAnnouncement"];
   readonly #healthCheckId = createConnectionId();
   #healthCheckCount = 0;
   #lastAnnouncement: { readonly state: ConnectionState; hasFailed: boolean } | undefined;
@@ -38,6 +39,7 @@ export class BrokerSession {
     this.temporaries = parts.temporaries;
     this.submit = parts.submit;
     this.listHomeBlockers = parts.listHomeBlockers;
+    this.#repeatAnnouncement = parts.repeatAnnouncement;
   }
 
   /**
@@ -88,7 +90,8 @@ export class BrokerSession {
   /** Lists what keeps the consumers on this broker from being ready. */
   async listBlockers(): Promise<string[]> {
     const state = this.#lastAnnouncement?.state;
-    return state?.consumers.length ? readBlockers(this.context, state.counter) : [];
+    if (!state?.consumers.length) return [];
+    return readBlockers(this.context, state.counter, this.#repeatAnnouncement);
   }
 
   /** Sends the connection's events, and remembers its latest announcement. */

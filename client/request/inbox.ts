@@ -33,6 +33,12 @@ const simultaneousMs = 1_000;
 const firstReadDelayMs = 50;
 const maxReadDelayMs = 500;
 
+interface InboxAnnouncer {
+  /** Asks the broker for the inbox. Returns the announcement's sequence number. */
+  announceInbox(): Promise<number>;
+  repeatAnnouncement(): void;
+}
+
 /** The one SQS queue that receives the messages of all a connection's temporary destinations. */
 export class Inbox {
   readonly #context: ConnectionContext;
@@ -47,10 +53,9 @@ export class Inbox {
   #createdCount = 0;
   #generation = 0;
 
-  /** @param announce Asks the broker for the inbox. Returns the announcement's sequence number. */
-  constructor(context: ConnectionContext, announce: () => Promise<number>) {
+  constructor(context: ConnectionContext, announcer: InboxAnnouncer) {
     this.#context = context;
-    this.#ensureLease = createLeaseCheck(context, announce, this.#closed.signal, (record) =>
+    this.#ensureLease = createLeaseCheck(context, announcer, this.#closed.signal, (record) =>
       this.#followInbox(record),
     );
   }
@@ -163,7 +168,7 @@ export class Inbox {
  */
 export function createLeaseCheck(
   context: ConnectionContext,
-  announce: () => Promise<number>,
+  announcer: InboxAnnouncer,
   closed: AbortSignal,
   onRecord: (record: ConnectionRecord) => void,
 ): () => Promise<void> {
@@ -191,7 +196,7 @@ export function createLeaseCheck(
     const record = checkedAt === undefined ? undefined : await readConnection(context);
     closed.throwIfAborted();
     const isLive = record?.inbox && record.leaseUntil - startedAt >= minLeaseMs;
-    onRecord(isLive ? record : await waitForInbox(context, await announce(), closed));
+    onRecord(isLive ? record : await waitForInbox(context, announcer, closed));
     checkedAt = startedAt;
   }
 
@@ -200,16 +205,20 @@ export function createLeaseCheck(
 
 async function waitForInbox(
   context: ConnectionContext,
-  sequenceNumber: number,
+  announcer: InboxAnnouncer,
   closed: AbortSignal,
 ): Promise<ConnectionRecord> {
+  const sequenceNumber = await announcer.announceInbox();
   const { broker } = context.config;
   const deadline = Date.now() + creationTimeoutMs;
   for (let delayMs = firstReadDelayMs; Date.now() < deadline; delayMs *= 2) {
     await sleep(Math.min(delayMs, maxReadDelayMs), closed);
     closed.throwIfAborted();
     const record = await readConnection(context);
-    if (!record || record.counter < sequenceNumber) continue;
+    if (!record || record.counter < sequenceNumber) {
+      announcer.repeatAnnouncement();
+      continue;
+    }
     if (record.inbox) return record;
     throw new SpanMqError(
       `broker ${broker} has no temporary destinations: deploy it with SpanMQ 0.2 or later`,

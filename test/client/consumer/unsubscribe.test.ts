@@ -55,7 +55,12 @@ test("names the subscriber's host and the wait after a crash, if a subscription 
   const context = { id: second.connection, config, stateStore, events: { send: vi.fn() } };
   const spec = { id: consumer, destination: "topic://news", durable };
   const failures = [
-    acquireDurable(context as never, spec as never, async () => 0, []),
+    acquireDurable(
+      context as never,
+      spec as never,
+      { announce: async () => 0, repeatIfOverdue() {} },
+      [],
+    ),
     removeDurable(context, durable),
   ].map((request) => request.catch(({ message }) => message));
   await vi.advanceTimersByTimeAsync(15_000);

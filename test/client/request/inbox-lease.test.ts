@@ -6,7 +6,7 @@ import { sleep, startRunningClock } from "../../support/virtual-aws/running-cloc
 it("checks the inbox again for a request that joined a check from before a repair", async () => {
   onTestFinished(startRunningClock(() => Number.POSITIVE_INFINITY));
   let counter = 0;
-  // The broker never handles the first announcement.
+  // The broker never handles the first announcement or its repeats.
   const read = async () => (counter > 1 ? { value: { counter, inbox: true } } : undefined);
   const context = {
     config: { broker: "us" },
@@ -14,7 +14,7 @@ it("checks the inbox again for a request that joined a check from before a repai
   } as unknown as ConnectionContext;
   const ensureLease = createLeaseCheck(
     context,
-    async () => ++counter,
+    { announceInbox: async () => ++counter, repeatAnnouncement() {} },
     new AbortController().signal,
     () => {},
   );
