@@ -16,7 +16,11 @@ export { browseQueue } from "./consumer/browse.ts";
 export { decodeRecord, listSources } from "./consumer/consumer.ts";
 export { removeDurable, toDurableKey, toSubscriptionKey } from "./consumer/durable.ts";
 export { waitUntilReady } from "./consumer/ready.ts";
-export { type Delivery, deadLetterUnrecoverable } from "./consumer/redelivery.ts";
+export {
+  type Delivery,
+  deadLetterUnrecoverable,
+  RedeliveryLimitError,
+} from "./consumer/redelivery.ts";
 export { ConsumerRegistry } from "./consumer/registry.ts";
 export { type Relay, relayOption } from "./consumer/relay.ts";
 export { deliverRelayed } from "./consumer/relayed.ts";

@@ -14,7 +14,12 @@ import { resolvePolicy } from "../../core/policy/policy.ts";
 import { getRedeliveryDelayMs } from "../../core/policy/redelivery.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { ConnectionContext } from "../broker/context.ts";
-import { isStoreFailure, isUnrecoverable, SpanMqError } from "../errors/errors.ts";
+import {
+  isStoreFailure,
+  isUnrecoverable,
+  SpanMqError,
+  UnrecoverableError,
+} from "../errors/errors.ts";
 import { describeHandlerError, listStackLines } from "../handling/describe-error.ts";
 import { BatchFailure, type Outcome } from "../handling/outcome.ts";
 import { getDeliveryCounter } from "./delivery-counter.ts";
@@ -25,6 +30,11 @@ export interface Delivery {
   readonly spec: ConsumerSpec;
   readonly record: TransportRecord;
   readonly message: Message;
+}
+
+/** Thrown by the gateway's handler when a JMS client has applied its own redelivery limit. */
+export class RedeliveryLimitError extends UnrecoverableError {
+  override name = "RedeliveryLimitError";
 }
 
 type RedrivePolicyReader = () => Promise<{ readonly maxReceiveCount: number } | undefined>;
@@ -138,8 +148,11 @@ export async function deadLetterUnrecoverable(delivery: Delivery, cause: Error):
     reportHandlerFailure(delivery, cause, `is unrecoverable but will be redelivered: ${remedy}`);
     return "retry";
   }
-  reportHandlerFailure(delivery, cause, `is unrecoverable and ${describeDisposal(delivery)}`);
-  return deadLetter(delivery, { failure: describeFailure(delivery, cause), unrecoverable: true });
+  const failure = describeFailure(delivery, cause);
+  const isAtLimit = cause instanceof RedeliveryLimitError;
+  const verdict = isAtLimit ? "has reached its redelivery limit" : "is unrecoverable";
+  reportHandlerFailure(delivery, cause, `${verdict} and ${describeDisposal(delivery)}`);
+  return deadLetter(delivery, isAtLimit ? { failure } : { failure, unrecoverable: true });
 }
 
 /** Refunds a delivery that succeeded, but that SQS will repeat because the delete failed. */

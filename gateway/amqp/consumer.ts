@@ -5,12 +5,18 @@ import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import { isTemporary } from "../../core/destination/temporary.ts";
 import { Refusal } from "../errors.ts";
 import { type NamedSubscription, readConsumerOptions } from "../jms/consumer-request.ts";
-import type { HeldMessage, Outcome, Sink } from "../jms/consuming/held-message.ts";
+import type { HeldMessage, Outcome, Rejection, Sink } from "../jms/consuming/held-message.ts";
 import type { ConnectionScope } from "../jms/scope.ts";
 import type { Link } from "./link.ts";
 import { toAmqpMessage } from "./messages/to-amqp.ts";
 import type { AmqpScope, LinkHandler } from "./scope.ts";
 import type { DeliveryState, Source } from "./wire/performatives.ts";
+
+/** Qpid JMS checks its redelivery limit before it passes a message to the application. */
+const qpidLimit: Rejection = {
+  message: "the message is past the redelivery limit of its Qpid JMS consumer",
+  limit: "on-arrival",
+};
 
 interface LinkRequest {
   readonly source: Source;
@@ -34,6 +40,7 @@ export function serveConsumer(
   /** For each unsettled message, the function that makes the link forget it. */
   const unsettled = new Map<HeldMessage, () => void>();
   let isOpen = false;
+  let hasSettled = false;
 
   const consumer = connection.consume(
     { ...request, ...options },
@@ -68,17 +75,22 @@ export function serveConsumer(
   function settle(held: HeldMessage, state: DeliveryState): void {
     const outcome = readOutcome(state);
     if (state.isUndeliverableHere && outcome !== "refused") consumer.decline(held.message);
+    held.rejection = state.isUndeliverableHere && isQpidJms ? qpidLimit : state.rejection;
+    hasSettled = true;
     unsettled.delete(held);
     consumer.settle(held, outcome, state.transactionId);
   }
 
   /**
-   * A client that settles without an outcome has not accepted the message. Qpid JMS says
-   * "undeliverable here" of a message that has expired or passed its redelivery limit. The
-   * application's other consumers would say the same, and an ordinary subscription has no others.
+   * Qpid JMS says "undeliverable here" of a message that has expired or passed its redelivery limit.
+   * The application's other consumers would say the same, and an ordinary subscription has no others.
    */
   function readOutcome(state: DeliveryState): Outcome {
-    const { outcome = "failed", isUndeliverableHere, transactionId } = state;
+    const {
+      outcome = source.defaultOutcome ?? "failed",
+      isUndeliverableHere,
+      transactionId,
+    } = state;
     if (isUndeliverableHere && (isQpidJms || (isTopic && !subscription))) return "refused";
     const hasFailed = outcome === "released" && transactionId === undefined && hasListenerFailed();
     return hasFailed ? "failed" : outcome;
@@ -92,12 +104,23 @@ export function serveConsumer(
     return isQpidJms && !consumer.usesTransactions && link.credit > 0 && !link.isDraining;
   }
 
+  /**
+   * Some clients settle nothing when they close, and rely on a default outcome that fails it all.
+   * Most of those messages were only prefetched. One that the application keeps failing soon is the
+   * first of a link, so only that one counts. Qpid JMS settles what its application has received.
+   */
+  function detach(): void {
+    if (source.defaultOutcome !== "failed" || isQpidJms) consumer.end("closed");
+    else consumer.end("lost", !hasSettled);
+  }
+
   return {
     resume: () => consumer.resume(),
     end(ending) {
       for (const forget of unsettled.values()) forget();
       unsettled.clear();
-      consumer.end(ending);
+      if (ending === "detached") detach();
+      else consumer.end(ending);
     },
     remove() {
       if (!subscription || subscription.key.transient || !isOpen) return undefined;

@@ -1,10 +1,9 @@
 import type { Connection, Container, EventContext, Session } from "rhea";
-import type { Ending } from "../jms/scope.ts";
 import type { Service } from "../jms/service.ts";
 import type { Peer, Protocol } from "../server/protocol.ts";
 import { attachLink } from "./attach.ts";
 import { type Link, serveSession } from "./link.ts";
-import type { AmqpScope, LinkHandler } from "./scope.ts";
+import type { AmqpScope, LinkEnding, LinkHandler } from "./scope.ts";
 import { toAmqpError } from "./wire/errors.ts";
 import { AmqpWire, createContainer, type OpenListener } from "./wire/wire.ts";
 
@@ -36,13 +35,15 @@ function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
   const { container_id: clientID, desired_capabilities: desired } = amqp.remote.open;
   const isQpidJms = amqp.properties?.product === "QpidJMS";
   const sessions = new Map<Session, Links>();
+  let hasClientClosed = false;
   amqp.local.open.offered_capabilities = offeredCapabilities;
   const connection = service.connect(peer, {
     clientID,
     ownsClientID: [desired].flat().includes(soleConnection),
     namesKinds: isQpidJms,
     onEnd(ending) {
-      for (const session of sessions.keys()) endSession(session, ending);
+      for (const session of sessions.keys())
+        endSession(session, hasClientClosed ? "detached" : ending);
     },
     // This renews the sessions' windows.
     onRoom: () => amqp._register(),
@@ -60,7 +61,7 @@ function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
     });
   }
 
-  function endSession(session: Session, ending: Ending): void {
+  function endSession(session: Session, ending: LinkEnding): void {
     const links = sessions.get(session) ?? [];
     sessions.delete(session);
     // A returned message must not go to another link that is about to end.
@@ -69,25 +70,30 @@ function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
   }
 
   amqp.on("session_open", ({ session }: EventContext) => openSession(session as Session));
-  amqp.on("session_close", ({ session }: EventContext) => endSession(session as Session, "closed"));
-  amqp.on("connection_close", () => connection.end("closed"));
+  amqp.on("session_close", ({ session }: EventContext) =>
+    endSession(session as Session, "detached"),
+  );
+  amqp.on("connection_close", () => {
+    hasClientClosed = true;
+    connection.end("closed");
+  });
 }
 
 function attach(scope: AmqpScope, links: Links, link: Link): void {
-  function end(): LinkHandler | undefined {
+  function end(ending: LinkEnding): LinkHandler | undefined {
     const handler = links.get(link);
     links.delete(link);
-    handler?.end("closed");
+    handler?.end(ending);
     return handler;
   }
 
   function fail(error: unknown): void {
-    end();
+    end("closed");
     link.fail(toAmqpError(error));
   }
 
   link.onDetach((isClosing) => {
-    const handler = end();
+    const handler = end("detached");
     const removal = isClosing ? handler?.remove?.() : undefined;
     if (removal === undefined) link.confirmDetach(isClosing);
     else removal.then(() => link.confirmDetach(isClosing), fail);

@@ -7,13 +7,16 @@ export interface AmqpScope {
   readonly isQpidJms: boolean;
 }
 
+/** `detached` means that the client has closed the link, its session or its connection. */
+export type LinkEnding = Ending | "detached";
+
 /** Serves one link. */
 export interface LinkHandler {
   /** Set if the attach is answered later. A rejection refuses the link. */
   readonly opened?: Promise<void>;
   /** Called when the client may be able to receive more. */
   resume?(): void;
-  end(ending: Ending): void;
+  end(ending: LinkEnding): void;
   /** Called after `end` if the client closed the link, and did not only detach it. */
   remove?(): Promise<void> | undefined;
 }

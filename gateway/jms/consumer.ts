@@ -157,20 +157,22 @@ export class Consumer implements Receiver, Reader {
    * its application saw. After a lost connection any of them may have been seen, and the oldest one
    * counts as failed, so that a message that crashes the application reaches its redelivery limit.
    * A transacted session acknowledges each message first, so its transaction fails that one.
-   *
-   * @param chooseOutcome Replaces these rules, for a client that says which messages it saw.
    */
-  end(ending: Ending, chooseOutcome?: (held: HeldMessage) => Outcome): void {
+  end(ending: Ending, failsOldest = ending === "lost" && !this.usesTransactions): void {
+    const [oldest] = this.#unsettled;
+    const suspect = failsOldest ? oldest : undefined;
+    for (const held of ending === "lost" ? this.#unsettled : [])
+      if (held !== suspect) held.deliveryCount = Math.max(held.deliveryCount, 2);
+    this.close((held) => held === suspect);
+  }
+
+  /** Like `end`, for a client that says which messages its application saw. Those have failed. */
+  close(hasFailed: (held: HeldMessage) => boolean): void {
     this.#phase = "ended";
     this.#cancelPull();
     this.connection.receivers.delete(this);
     this.#prefetcher?.remove(this);
-    let isSuspect = ending === "lost" && !this.usesTransactions;
-    for (const held of this.#unsettled) {
-      if (ending === "lost" && !isSuspect) held.deliveryCount = Math.max(held.deliveryCount, 2);
-      this.settle(held, chooseOutcome?.(held) ?? (isSuspect ? "failed" : "released"));
-      isSuspect = false;
-    }
+    for (const held of this.#unsettled) this.settle(held, hasFailed(held) ? "failed" : "released");
   }
 
   fail(error: unknown): void {

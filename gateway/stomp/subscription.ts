@@ -135,13 +135,12 @@ export class Subscription implements Subscriber, ConsumerSink {
 
   /** The application may have seen any unacknowledged message, so each returns as redelivered. */
   end(ending: Ending): void {
-    // Its open transactions hold none of its messages, so the oldest one counts as failed here.
-    this.#consumer.usesTransactions = false;
     if (ending === "closed")
       for (const { held } of this.#deliveries.values())
         held.deliveryCount = Math.max(held.deliveryCount, 2);
     this.#deliveries.clear();
-    this.#consumer.end(ending);
+    // Its open transactions hold none of its messages, so the oldest one counts as failed here.
+    this.#consumer.end(ending, ending === "lost");
   }
 
   #listCovered(ackId: string, outcome: Outcome): [string, Delivery][] {

@@ -216,9 +216,10 @@ export class OpenWireClient {
     return this.request({ type: "FlushCommand" });
   }
 
-  async close(): Promise<void> {
+  async close(lastSeen?: Received): Promise<void> {
     const objectId = { type: "ConnectionId", value: this.id } as const;
-    await this.request({ type: "RemoveInfo", objectId, lastDeliveredSequence: -1 });
+    const lastDeliveredSequence = lastSeen?.message.messageId.brokerSequence ?? -1;
+    await this.request({ type: "RemoveInfo", objectId, lastDeliveredSequence });
     this.write({ type: "ShutdownInfo" });
     this.socket.end();
     await this.closed;
@@ -291,6 +292,19 @@ export class OpenWireConsumer {
       firstMessageId: type === "individual" ? undefined : range[0]?.message.messageId,
       lastMessageId: range.at(-1)?.message.messageId,
       messageCount: range.length,
+    });
+  }
+
+  /** Gives a message up, as the Java client does at its redelivery limit. */
+  reject({ message: { messageId } }: Received, cause: string): void {
+    this.#client.write({
+      type: "MessageAck",
+      consumerId: this.consumerId,
+      ackType: ackTypes.poison,
+      firstMessageId: messageId,
+      lastMessageId: messageId,
+      messageCount: 1,
+      poisonCause: { className: "java.lang.Throwable", message: cause },
     });
   }
 

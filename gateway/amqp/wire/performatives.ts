@@ -2,7 +2,7 @@
 import rhea, { type AmqpError, type Typed } from "rhea";
 import { ExactReader } from "../../../bridge/amqp-codec/rhea-internals.ts";
 import { Refusal, unsupported } from "../../errors.ts";
-import type { Outcome } from "../../jms/consuming/held-message.ts";
+import type { Outcome, Rejection } from "../../jms/consuming/held-message.ts";
 
 const { unwrap, wrap_described: describe, wrap_binary: wrapBinary } = rhea.types;
 
@@ -38,6 +38,8 @@ export interface Source extends Terminus {
   readonly isBrowser: boolean;
   readonly selector?: string;
   readonly noLocal?: boolean;
+  /** For a delivery that the client gives no outcome. */
+  readonly defaultOutcome?: Outcome | undefined;
 }
 
 export interface DeliveryState {
@@ -46,6 +48,7 @@ export interface DeliveryState {
   readonly outcome?: Outcome;
   /** The link must not get the message again. */
   readonly isUndeliverableHere?: boolean;
+  readonly rejection?: Rejection | undefined;
 }
 
 export type Command =
@@ -66,10 +69,12 @@ export function readTarget(target: Typed | undefined): Terminus {
 }
 
 export function readSource(source: Typed): Source {
-  const [address, durable, , , dynamic, , mode, filters, , , capabilities] = readFields(source);
+  const [address, durable, , , dynamic, , mode, filters, outcome, , capabilities] =
+    readFields(source);
   return {
     ...toTerminus(address, durable, dynamic, capabilities),
     isBrowser: unwrap(mode) === "copy",
+    defaultOutcome: readDeliveryState(outcome).outcome,
     ...readFilters(filters),
   };
 }
@@ -85,12 +90,19 @@ export function readDeliveryState(state: Typed | undefined): DeliveryState {
     return { ...readDeliveryState(second), transactionId: readTransactionId(first) };
   if (isDescribed(state, "accepted")) return { outcome: "accepted" };
   if (isDescribed(state, "released")) return { outcome: "released" };
-  if (isDescribed(state, "rejected")) return { outcome: "refused" };
+  if (isDescribed(state, "rejected"))
+    return { outcome: "refused", rejection: readRejection(first) };
   if (!isDescribed(state, "modified")) return {};
   return {
     outcome: unwrap(first) ? "failed" : "released",
     isUndeliverableHere: unwrap(second) === true,
   };
+}
+
+function readRejection(error: Typed | undefined): Rejection | undefined {
+  const [name, message] = readFields(error).map((field) => unwrap(field));
+  if (typeof name !== "string") return undefined;
+  return { name, message: typeof message === "string" ? message : "no description" };
 }
 
 /** Reads a message that was sent to the transaction coordinator. */

@@ -4,34 +4,46 @@ const maxRemembered = 50_000;
 
 type Received = Pick<ReceivedMessage, "id" | "destination" | "deliveryCount" | "redelivered">;
 
+export interface DeliveryCount {
+  /** JMSXDeliveryCount for the next delivery. */
+  readonly deliveryCount: number;
+  /** The count is 2 only because of receives that this gateway did not witness. */
+  readonly isGuess: boolean;
+}
+
 /**
- * Corrects JMSXDeliveryCount. SQS counts every receive, also of a prefetched or browsed message that
- * no application saw. The gateway remembers the messages that it returned most recently. For any
- * other message it reports the count of the client library, which can only be too high.
+ * Works out JMSXDeliveryCount. SQS counts every receive, also of a prefetched or browsed message
+ * that no application saw, and JMS clients reject a message whose count is above their limit. Only
+ * the failures at this gateway therefore add to the count. Receives elsewhere may have been
+ * deliveries, so they mark the message as redelivered, with a count of 2.
  */
 export class DeliveryCounts {
-  readonly #returned = new Map<string, { readonly receives: number; readonly next: number }>();
+  readonly #returned = new Map<string, DeliveryCount & { readonly receives: number }>();
 
   /** @param subscription Tells a topic's subscriptions apart. Empty for a queue. */
-  take(subscription: string, message: Received): number {
+  take(subscription: string, message: Received): DeliveryCount {
     const key = toKey(subscription, message);
     const known = this.#returned.get(key);
     this.#returned.delete(key);
-    if (!known) return Math.max(message.deliveryCount, message.redelivered ? 2 : 1);
-    const receivesByOthers = Math.max(0, message.deliveryCount - known.receives - 1);
-    return known.next + receivesByOthers;
+    const { deliveryCount = 1, isGuess = false, receives = 0 } = known ?? {};
+    const wasReceivedElsewhere =
+      message.deliveryCount > receives + 1 || (!known && message.redelivered);
+    if (wasReceivedElsewhere && deliveryCount === 1) return { deliveryCount: 2, isGuess: true };
+    return { deliveryCount, isGuess };
   }
 
   /** Records a receive that was no delivery, and returns the count of the next delivery. */
   ignoreReceive(subscription: string, message: Received): number {
     const next = this.take(subscription, message);
     this.remember(subscription, message, next);
-    return next;
+    return next.deliveryCount;
   }
 
   /** Records the count that the next delivery of a returned message should have. */
-  remember(subscription: string, message: Received, next: number): void {
-    this.#returned.set(toKey(subscription, message), { receives: message.deliveryCount, next });
+  remember(subscription: string, message: Received, next: DeliveryCount): void {
+    const { deliveryCount, isGuess } = next;
+    const known = { deliveryCount, isGuess, receives: message.deliveryCount };
+    this.#returned.set(toKey(subscription, message), known);
     if (this.#returned.size <= maxRemembered) return;
     const [oldest = ""] = this.#returned.keys();
     this.#returned.delete(oldest);
@@ -40,10 +52,4 @@ export class DeliveryCounts {
 
 function toKey(subscription: string, { destination, id }: Received): string {
   return `${subscription}|${destination}|${id}`;
-}
-
-/** The redelivery delay for a destination without a redelivery policy. */
-export function getDefaultDelayMs(failureCount: number): number {
-  if (failureCount === 1) return 0;
-  return failureCount < 10 ? 1_000 : 30_000;
 }

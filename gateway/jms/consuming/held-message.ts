@@ -3,11 +3,22 @@ import type { Message } from "../../../core/message/message.ts";
 /** What a consumer did with a message. `refused` means that no consumer can process it. */
 export type Outcome = "accepted" | "released" | "failed" | "refused";
 
+/** Why a consumer has refused a message. It becomes the dead letter's failure cause. */
+export interface Rejection {
+  /** The class of the client's exception, or its error condition. */
+  readonly name?: string | undefined;
+  readonly message: string;
+  /** Set if the client applied its redelivery limit. On arrival, it judges by the count alone. */
+  readonly limit?: "on-arrival" | "after-failure";
+}
+
 /** A message that the gateway has received from SQS. It stays hidden there until it is settled. */
 export interface HeldMessage {
   readonly message: Message;
   /** JMSXDeliveryCount for the next delivery to a client. */
   deliveryCount: number;
+  /** Set it before `settle("refused")`. */
+  rejection?: Rejection | undefined;
   /** After `settle("accepted")`, resolves with whether SQS deleted the message. */
   readonly deleted: Promise<boolean>;
   /** Call it once for each delivery. `released` offers the message to the consumers again. */

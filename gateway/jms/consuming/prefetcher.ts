@@ -1,4 +1,4 @@
-import { type SpanMqMessage, UnrecoverableError } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import {
   type FlowControl,
   getDecodedMessage,
@@ -7,14 +7,20 @@ import {
 } from "../../../client/internal.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Message } from "../../../core/message/message.ts";
-import { resolvePolicy, type StoredPolicy } from "../../../core/policy/policy.ts";
+import type { StoredPolicy } from "../../../core/policy/policy.ts";
 import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
 import { Gatherer } from "../../gatherer.ts";
-import { type DeliveryCounts, getDefaultDelayMs } from "./delivery-counts.ts";
-import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";
+import type { DeliveryCounts } from "./delivery-counts.ts";
+import type { Outcome, Reader, ReaderObserver } from "./held-message.ts";
 import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
+import {
+  type Entry as HeldEntry,
+  toFailureVerdict,
+  toRejectionVerdict,
+  type Verdict,
+} from "./verdicts.ts";
 
 /** For each reader: the most credit that is fetched ahead. */
 const maxCredit = 1_000;
@@ -47,15 +53,8 @@ export interface PrefetcherOptions {
   onStuck?(received: SpanMqMessage): void;
 }
 
-/** What the client library's handler returns or throws. */
-type Verdict = undefined | { readonly later: number } | Error;
-
-interface Entry extends HeldMessage {
-  readonly received: SpanMqMessage;
-  readonly sequence: number;
-  waitingSince: number;
+interface Entry extends HeldEntry {
   holding?: Holding | undefined;
-  finish(verdict: Verdict): void;
 }
 
 /**
@@ -223,7 +222,7 @@ export class Prefetcher implements FlowControl {
     const entry: Entry = {
       received,
       message: getDecodedMessage(received),
-      deliveryCount: this.#counts.take(this.#options.subscription ?? "", received),
+      ...this.#counts.take(this.#options.subscription ?? "", received),
       sequence: this.#receivedCount++,
       waitingSince: 0,
       deleted: deletion.promise,
@@ -267,7 +266,14 @@ export class Prefetcher implements FlowControl {
     // Qpid JMS refuses a message that expired in its prefetch buffer.
     else if (isExpired(entry.message, Date.now())) this.#giveBack(entry);
     else if (outcome === "failed") this.#fail(entry);
-    else entry.finish(new UnrecoverableError("the consumer rejected the message"));
+    else this.#refuse(entry);
+  }
+
+  /** A client that allows no redelivery must not reject a message because of the gateway's guess. */
+  #refuse(entry: Entry): void {
+    if (entry.isGuess && entry.rejection?.limit === "on-arrival")
+      this.#offer(Object.assign(entry, { deliveryCount: 1, isGuess: false, rejection: undefined }));
+    else entry.finish(toRejectionVerdict(entry.rejection));
   }
 
   #leaveHolding(entry: Entry): void {
@@ -289,19 +295,17 @@ export class Prefetcher implements FlowControl {
     else this.#deletes.add(() => finish(undefined));
   }
 
-  /** Without a policy, an error would delay the redelivery by a whole visibility timeout. */
-  #fail({ received, message, deliveryCount, finish }: Entry): void {
+  #fail(entry: Entry): void {
     const { subscription = "", policies } = this.#options;
-    this.#counts.remember(subscription, received, deliveryCount + 1);
-    if (policies && resolvePolicy(policies, message.destination).redeliveryPolicy)
-      finish(new Error("the consumer rolled back, or did not acknowledge the message"));
-    else finish({ later: getDefaultDelayMs(deliveryCount) });
+    const next = { deliveryCount: entry.deliveryCount + 1, isGuess: false };
+    this.#counts.remember(subscription, entry.received, next);
+    entry.finish(toFailureVerdict(entry, policies));
   }
 
   /** A postponed message does not count towards the redelivery limit. */
-  #giveBack({ received, deliveryCount, finish }: Entry, delayMs = 0): void {
-    this.#counts.remember(this.#options.subscription ?? "", received, deliveryCount);
-    finish({ later: delayMs });
+  #giveBack(entry: Entry, delayMs = 0): void {
+    this.#counts.remember(this.#options.subscription ?? "", entry.received, entry);
+    entry.finish({ later: delayMs });
   }
 
   #scheduleReturn(): void {

@@ -1,5 +1,4 @@
 import { toDurableKey } from "../../../client/internal.ts";
-import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { Refusal, toRefusal, unsupported } from "../../errors.ts";
 import type { Consumer, ConsumerSink } from "../../jms/consumer.ts";
@@ -7,20 +6,25 @@ import type { ConsumerRequest } from "../../jms/consumer-request.ts";
 import type { HeldMessage, Outcome } from "../../jms/consuming/held-message.ts";
 import type { Ending } from "../../jms/scope.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
-import { AckReminder } from "./ack-reminder.ts";
+import { AckWatch } from "./ack-watch.ts";
 import { Dispatcher } from "./dispatcher.ts";
+import { readRejection } from "./rejection.ts";
 import type { Receiver, SessionScope } from "./scope.ts";
 
 type ConsumerInfo = CommandOf<"ConsumerInfo">;
 type MessageAck = CommandOf<"MessageAck">;
 
 const maxTimerMs = 2 ** 31 - 1;
+/** Bounds the record of messages that the gateway no longer holds. */
+const maxPrefetchSize = 100_000;
 
 /** A message that the client has not settled. */
 interface Dispatched {
   readonly sequence: number;
-  readonly held: HeldMessage;
+  readonly messageId: string;
   readonly bytes: number;
+  /** Absent once the gateway has stopped holding an ordinary subscriber's message. */
+  held: HeldMessage | undefined;
 }
 
 /** Serves a client's consumer or subscriber: its prefetch window, pulls and acknowledgements. */
@@ -35,7 +39,9 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   readonly #unsettled = new Map<number, Dispatched>();
   /** Those that count against the prefetch size, because the application may not have seen them. */
   readonly #prefetched = new Set<Dispatched>();
-  readonly #reminder: AckReminder;
+  readonly #watch: AckWatch;
+  /** The client has said that its application received the messages up to this number. */
+  #seenUpTo = 0;
   #prefetchSize: number;
   #pull: { readonly isImmediate: boolean; readonly timer?: NodeJS.Timeout } | undefined;
   #isOpen = false;
@@ -47,13 +53,14 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#info = info;
     this.#refuse = refuse;
     this.#prefetchSize = info.prefetchSize;
-    this.#reminder = new AckReminder(session, info, () => this.#prefetchSize);
+    this.#watch = new AckWatch(session.connection, info, () => this.#stopHolding());
     this.#dispatcher = new Dispatcher(info, session.destinations);
     this.#consumer = session.connection.consume(toRequest(session, info), this);
   }
 
   get credit(): number {
-    return this.#pull ? 1 : Math.max(0, this.#prefetchSize - this.#prefetched.size);
+    if (this.#pull) return 1;
+    return Math.max(0, Math.min(this.#prefetchSize, maxPrefetchSize) - this.#prefetched.size);
   }
 
   get isPulling(): boolean {
@@ -71,10 +78,10 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   deliver(frame: Buffer, held: HeldMessage): void {
     const sequence = this.#dispatcher.lastSequence;
-    const dispatched = { sequence, held, bytes: frame.length };
+    const dispatched = { sequence, messageId: held.message.id, bytes: frame.length, held };
     this.#unsettled.set(sequence, dispatched);
     this.#prefetched.add(dispatched);
-    this.#reminder.add(frame.length, isFifo(held.message.destination));
+    this.#watch.add(frame.length);
     this.#cancelPull();
     this.#session.channel.peer.write(frame);
   }
@@ -121,33 +128,58 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   acknowledge(ack: MessageAck): boolean {
     const last = this.#dispatcher.readSequence(ack.lastMessageId);
     if (last === undefined) return false;
+    this.#watch.noteAck(ack);
     // As in ActiveMQ, the client's own redeliveries count only while it holds the message.
     if (ack.ackType === ackTypes.delivered || ack.ackType === ackTypes.redelivered)
-      this.#markSeen(last);
-    else for (const dispatched of this.#select(ack, last)) this.#apply(ack, dispatched);
+      this.#widenWindow(last);
+    else if (this.#mayBeDupsOk(ack)) this.#acknowledgeTopic(ack, last);
+    else for (const dispatched of this.#selectExactly(ack, last)) this.#apply(ack, dispatched);
+    // A message can expire while earlier ones still wait in the client.
+    if (ack.ackType !== ackTypes.expired) this.#seenUpTo = Math.max(this.#seenUpTo, last);
     this.#consumer.resume();
     return true;
   }
 
   end(ending: Ending, lastSeen?: number): void {
     this.#cancelPull();
-    this.#reminder.stop();
-    const seen = new Set<HeldMessage>();
+    this.#watch.stop();
+    // A closing session or connection names one number for all of its consumers.
+    const ownLastSeen = this.#unsettled.get(lastSeen ?? 0)?.sequence ?? 0;
+    const seen = new Set<HeldMessage | undefined>();
     for (const { sequence, held } of this.#unsettled.values())
-      if (sequence <= (lastSeen ?? 0)) seen.add(held);
+      if (sequence <= Math.max(this.#seenUpTo, ownLastSeen)) seen.add(held);
     this.#unsettled.clear();
     if (lastSeen === undefined) this.#consumer.end(ending);
-    else this.#consumer.end(ending, (held) => (seen.has(held) ? "failed" : "released"));
+    else this.#consumer.close((held) => seen.has(held));
   }
 
-  #markSeen(last: number): void {
+  #widenWindow(last: number): void {
     for (const dispatched of this.#prefetched) {
       if (dispatched.sequence > last) break;
       this.#prefetched.delete(dispatched);
     }
   }
 
-  #select({ ackType, firstMessageId, messageCount }: MessageAck, last: number): Dispatched[] {
+  /** On a queue, DUPS_OK_ACKNOWLEDGE acknowledges each message. */
+  #mayBeDupsOk({ ackType, transactionId }: MessageAck): boolean {
+    const isTopic = this.#consumer.destination.kind.endsWith("topic");
+    return isTopic && ackType === ackTypes.standard && !transactionId;
+  }
+
+  /**
+   * DUPS_OK_ACKNOWLEDGE skips a message whose listener threw, and leaves it out of the count. One
+   * that lies before the range returns when a durable subscriber closes, as in ActiveMQ.
+   */
+  #acknowledgeTopic(ack: MessageAck, last: number): void {
+    for (const dispatched of this.#select(ack, last)) this.#settle(dispatched, "accepted");
+    for (const dispatched of this.#prefetched) {
+      if (dispatched.sequence > last) break;
+      if (this.#endsWithSubscriber(dispatched)) this.#settle(dispatched, "accepted");
+      else this.#prefetched.delete(dispatched);
+    }
+  }
+
+  #select({ ackType, firstMessageId }: MessageAck, last: number): Dispatched[] {
     const isSingle = ackType === ackTypes.individual || ackType === ackTypes.expired;
     const first = isSingle ? last : (this.#dispatcher.readSequence(firstMessageId) ?? 0);
     const only = first === last && this.#unsettled.get(last);
@@ -157,17 +189,22 @@ export class MessageConsumer implements Receiver, ConsumerSink {
       if (dispatched.sequence > Math.max(first, last)) break;
       if (dispatched.sequence >= Math.min(first, last)) range.push(dispatched);
     }
-    if (range.length <= messageCount) return range;
+    return range;
+  }
+
+  #selectExactly(ack: MessageAck, last: number): Dispatched[] {
+    const range = this.#select(ack, last);
+    if (range.length <= ack.messageCount) return range;
     // The client has reordered its messages, and the application has not seen them all.
     throw unsupported(
-      `an acknowledgement of ${messageCount} messages that spans ${range.length}`,
+      `an acknowledgement of ${ack.messageCount} messages that spans ${range.length}`,
       "turn off jms.messagePrioritySupported, or use INDIVIDUAL_ACKNOWLEDGE",
     );
   }
 
-  #apply({ ackType, transactionId }: MessageAck, dispatched: Dispatched): void {
-    if (ackType === ackTypes.poison || ackType === ackTypes.expired)
-      this.#settle(dispatched, "refused");
+  #apply(ack: MessageAck, dispatched: Dispatched): void {
+    const { ackType, transactionId } = ack;
+    if (ackType === ackTypes.poison || ackType === ackTypes.expired) this.#reject(ack, dispatched);
     else if (ackType !== ackTypes.standard && ackType !== ackTypes.individual)
       throw unsupported(`acknowledgement type ${ackType}`, "only a broker sends it");
     else {
@@ -177,9 +214,21 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     }
   }
 
+  #reject(ack: MessageAck, dispatched: Dispatched): void {
+    const rejection = readRejection(ack);
+    if (dispatched.held) dispatched.held.rejection = rejection;
+    else {
+      const text =
+        `message ${dispatched.messageId} of ${this.#info.destination.name} is discarded without a ` +
+        `dead letter, because its subscriber had stalled with a large backlog: ${rejection.message}`;
+      this.#session.connection.broker.context.onProblem(new Error(text));
+    }
+    this.#settle(dispatched, "refused");
+  }
+
   #settle(dispatched: Dispatched, outcome: Outcome): void {
     this.#forget(dispatched);
-    this.#consumer.settle(dispatched.held, outcome);
+    if (dispatched.held) this.#consumer.settle(dispatched.held, outcome);
   }
 
   /**
@@ -188,7 +237,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
    */
   #addToTransaction(id: string, dispatched: Dispatched): void {
     const { held } = dispatched;
-    if (!this.#consumer.take(held)) return;
+    if (!held) this.#forget(dispatched);
+    if (!held || !this.#consumer.take(held)) return;
     this.#prefetched.delete(dispatched);
     const settle = (outcome: Outcome): void => {
       if (outcome !== "accepted" && this.#consumer.takeBack(held)) return;
@@ -198,9 +248,28 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#session.connection.transactions.addOutcome(id, { ...held, settle }, "accepted");
   }
 
+  /** Keeps only the oldest message, which a listener may be failing, so that it can be dead-lettered. */
+  #stopHolding(): void {
+    const [, ...later] = this.#prefetched;
+    for (const dispatched of later) {
+      if (!dispatched.held || !this.#endsWithSubscriber(dispatched)) continue;
+      this.#consumer.settle(dispatched.held, "accepted");
+      this.#watch.remove(dispatched.bytes);
+      dispatched.held = undefined;
+    }
+    this.#consumer.resume();
+  }
+
+  /** A composite destination can include queues. */
+  #endsWithSubscriber({ held }: Dispatched): boolean {
+    const isQueued = held?.message.destination.kind.endsWith("queue");
+    return this.#info.subscriptionName === undefined && !isQueued;
+  }
+
   #forget(dispatched: Dispatched): void {
     this.#prefetched.delete(dispatched);
-    if (this.#unsettled.delete(dispatched.sequence)) this.#reminder.remove(dispatched.bytes);
+    if (this.#unsettled.delete(dispatched.sequence) && dispatched.held)
+      this.#watch.remove(dispatched.bytes);
   }
 
   #cancelPull(): void {

@@ -61,7 +61,7 @@ export class Consumers {
     const isAccepting = ack.ackType === ackTypes.standard || ack.ackType === ackTypes.individual;
     const transactionId = isAccepting ? ack.transactionId : undefined;
     try {
-      if (!this.find(ack)?.acknowledge?.(ack)) transactions.fail(transactionId, returnedError);
+      if (!this.find(ack)?.acknowledge(ack)) transactions.fail(transactionId, returnedError);
     } catch (error) {
       transactions.fail(transactionId, error);
       throw error;
@@ -100,6 +100,11 @@ function endTogether(receivers: readonly Receiver[], ending: Ending, lastSeen?: 
   for (const receiver of receivers) receiver.end(ending, lastSeen);
 }
 
+/** The client acknowledges browsed messages too, and that must not fail their transaction. */
+function holdsNothing(): boolean {
+  return true;
+}
+
 function watchTemporaries(
   { channel, destinations }: SessionScope,
   info: ConsumerInfo,
@@ -110,7 +115,7 @@ function watchTemporaries(
     write(dispatcher.encodeAdvisory(temporary, exists)),
   );
   channel.confirm(info);
-  return { id: info.consumerId, end };
+  return { id: info.consumerId, acknowledge: holdsNothing, end };
 }
 
 /** The sample is limited, so only the socket limits how fast the client gets it. */
@@ -134,5 +139,5 @@ function browse(
       fail: refuse,
     },
   );
-  return { id: info.consumerId, end: () => browser.end() };
+  return { id: info.consumerId, acknowledge: holdsNothing, end: () => browser.end() };
 }

@@ -28,9 +28,9 @@ export interface SessionScope {
 export interface Receiver {
   readonly id: CommandOf<"ConsumerInfo">["consumerId"];
   /** Returns false if the message is from before a reconnection. */
-  acknowledge?(ack: CommandOf<"MessageAck">): boolean;
+  acknowledge(ack: CommandOf<"MessageAck">): boolean;
   pull?(timeoutMs: number): void;
   setPrefetchSize?(size: number): void;
-  /** @param lastSeen The number of the last message that the application saw, if it is known. */
+  /** @param lastSeen The number of the last message that any of the closing consumers received. */
   end(ending: Ending, lastSeen?: number): void;
 }

@@ -248,22 +248,6 @@ describe("a consumer", () => {
     await client.send("orders", "a");
   });
 
-  test("of a topic is asked to acknowledge when it holds many messages", async () => {
-    const { broker, client } = await startOpenWire();
-    const subscriber = await client.consume(
-      await client.createTemporary(`temp-topic://${client.id}:1`),
-    );
-    const properties = { padding: "x".repeat(1_000_000) };
-    const header = JSON.stringify({ v: 1, destination: "temp-topic://ID:a:c:1", properties });
-    broker.messageAttributes = { SpanMQ: { DataType: "String", StringValue: header } };
-    broker.enqueue(numbered(9));
-    await take(subscriber, 9);
-    await soon(() => client.others.at(-1)).toMatchObject({
-      type: "ConsumerControl",
-      prefetchSize: 1_000,
-    });
-  });
-
   test("sees the name that --fifo maps", async () => {
     const { broker, client } = await startOpenWire({ fifo: ["queue://a"] });
     broker.enqueue(["one"], "group");

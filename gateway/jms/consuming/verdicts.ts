@@ -1,0 +1,37 @@
+import { type SpanMqMessage, UnrecoverableError } from "../../../client/index.ts";
+import { RedeliveryLimitError } from "../../../client/internal.ts";
+import { resolvePolicy, type StoredPolicy } from "../../../core/policy/policy.ts";
+import type { HeldMessage, Rejection } from "./held-message.ts";
+
+/** What the client library's handler returns or throws. */
+export type Verdict = undefined | { readonly later: number } | Error;
+
+/** A held message, as its prefetcher sees it. */
+export interface Entry extends HeldMessage {
+  readonly received: SpanMqMessage;
+  readonly sequence: number;
+  /** See `DeliveryCount`. */
+  isGuess: boolean;
+  waitingSince: number;
+  finish(verdict: Verdict): void;
+}
+
+const unexplained: Rejection = { message: "the consumer rejected the message" };
+
+/** Without a policy, an error would delay the redelivery by a whole visibility timeout. */
+export function toFailureVerdict(
+  { message, deliveryCount }: HeldMessage,
+  policies: readonly StoredPolicy[] = [],
+): Verdict {
+  if (resolvePolicy(policies, message.destination).redeliveryPolicy)
+    return new Error("the consumer rolled back, or did not acknowledge the message");
+  if (deliveryCount === 1) return { later: 0 };
+  return { later: deliveryCount < 10 ? 1_000 : 30_000 };
+}
+
+/** Returns the error that makes the client library dead-letter the message. */
+export function toRejectionVerdict({ name, message, limit }: Rejection = unexplained): Verdict {
+  const error = limit ? new RedeliveryLimitError(message) : new UnrecoverableError(message);
+  // The gateway's stack says nothing about why the application failed.
+  return Object.assign(error, { name: name ?? error.name, stack: "" });
+}

@@ -1,0 +1,17 @@
+import type { Rejection } from "../../jms/consuming/held-message.ts";
+import { ackTypes, type CommandOf } from "../codec/commands.ts";
+
+/** The Java client lists every setting of its policy, which would leave no room for the exception. */
+const policySettings = /(?<=RedeliveryPolicy) \{[^}]{0,1000}\}/;
+
+/** Reads why a client has given a message up. */
+export function readRejection({ ackType, poisonCause }: CommandOf<"MessageAck">): Rejection {
+  if (ackType === ackTypes.expired)
+    return { message: "the message has expired by the consumer's clock" };
+  if (!poisonCause?.message) return { message: "the consumer rejected the message" };
+  const { className: name, message: text } = poisonCause;
+  const message = text.slice(0, 2_000).replace(policySettings, "");
+  if (!/exceeds redelivery ?policy limit/i.test(message)) return { name, message };
+  const isUnseen = /^(listener )?dispatch/i.test(message);
+  return { name, message, limit: isUnseen ? "on-arrival" : "after-failure" };
+}
