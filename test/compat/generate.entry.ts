@@ -21,6 +21,8 @@ import { keysSince03 } from "./support/since-0.3/keys.ts";
 import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
 import { keysSince04 } from "./support/since-0.4/keys.ts";
 import { keysSince05 } from "./support/since-0.5/keys.ts";
+import { keysSince06 } from "./support/since-0.6/keys.ts";
+import { readMetricNamesSince06 } from "./support/since-0.6/metric-names.ts";
 import {
   readStoredTypes,
   readStoredTypesSince03,
@@ -49,6 +51,12 @@ const generatorsByCommit: Record<string, Record<string, Generator>> = {
   [releases["0.3"]]: { ...listPartsSince03("0.3"), "shipped-breaks": generateShippedBreaks },
   [releases["0.4"]]: listPartsSince03("0.4"),
   [releases["0.5"]]: listPartsSince03("0.5"),
+  [formatCommits[19]]: {
+    state: generateReadableState,
+    "later-state": generateReadableLaterState,
+    ...Object.fromEntries(scenariosByVersion["0.6"].map(toReadablePart)),
+  },
+  [releases["0.6"]]: listPartsSince03("0.6"),
 };
 
 const [commit = "", part = ""] = process.argv.slice(2);
@@ -102,6 +110,9 @@ async function generateNames(checkout: string, version: Version): ReturnType<Gen
   if (version === "0.4") return fixtures;
   fixtures["0.5-configuration"] = await readEveryKey(checkout, keysSince05);
   fixtures["0.5-stored-types"] = readStoredTypesSince05(checkout);
+  if (version === "0.5") return fixtures;
+  fixtures["0.6-configuration"] = await readEveryKey(checkout, keysSince06);
+  fixtures["0.6-metric-names"] = await readMetricNamesSince06(checkout);
   return fixtures;
 }
 
@@ -159,4 +170,12 @@ async function generateReadableState(checkout: string): ReturnType<Generator> {
 async function generateReadableLaterState(checkout: string): ReturnType<Generator> {
   const { "later-written-formats": _, ...fixtures } = await generateLaterState(checkout);
   return fixtures;
+}
+
+function toReadablePart(scenario: Scenario): [string, Generator] {
+  const name = `${scenario.name}-state`;
+  return [
+    scenario.name,
+    async (checkout) => ({ [name]: (await generateScenario(checkout, scenario))[name] }),
+  ];
 }

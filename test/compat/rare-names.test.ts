@@ -7,6 +7,7 @@ import { readFixture } from "./support/fixtures.ts";
 import { readJsonOutput } from "./support/json-output.ts";
 import { readMetricNames } from "./support/metric-names.ts";
 import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
+import { readMetricNamesSince06 } from "./support/since-0.6/metric-names.ts";
 import {
   readStoredTypes,
   readStoredTypesSince03,
@@ -24,6 +25,7 @@ describe.each([
   { fixture: "0.3-metric-names", read: readMetricNamesSince03, versions: listVersionsSince("0.3") },
   { fixture: "0.4-stored-types", read: readStoredTypesSince04, versions: listVersionsSince("0.4") },
   { fixture: "0.5-stored-types", read: readStoredTypesSince05, versions: listVersionsSince("0.5") },
+  { fixture: "0.6-metric-names", read: readMetricNamesSince06, versions: listVersionsSince("0.6") },
 ] as const)("$fixture", ({ fixture, read, versions }) => {
   let current: Record<string, Surface>;
   beforeAll(async () => {

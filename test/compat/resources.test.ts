@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { releases } from "../support/release.ts";
+import { latestVersion, releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readFixture } from "./support/fixtures.ts";
 import { type ResourcesByStack, synthesiseResources } from "./support/resources.ts";
@@ -7,7 +7,7 @@ import { type ResourcesByStack, synthesiseResources } from "./support/resources.
 let current: ResourcesByStack;
 
 beforeAll(async () => {
-  current = await synthesiseResources(currentCheckout, "0.5");
+  current = await synthesiseResources(currentCheckout, latestVersion);
 });
 
 describe.each(Object.entries(releases))("since %s", (_version, commit) => {

@@ -117,6 +117,7 @@ function configureNetwork(version: Version, stage: "before" | "after"): NetworkI
   const common = { queues: ["declared"], topics: ["prices", "ordered.fifo"], subscriptionGrace: 0 };
   return {
     network: "up",
+    ...(hasEdition(version) && { edition: 2026 }),
     ...(hasEntryQueues(version) && { deployment: { stableMessageIds: true } }),
     ...(hasHomes(version) && {
       defaults: {
@@ -168,6 +169,10 @@ function hasHomes(version: Version): boolean {
 
 function hasEntryQueues(version: Version): boolean {
   return listVersionsSince("0.5").includes(version);
+}
+
+function hasEdition(version: Version): boolean {
+  return listVersionsSince("0.6").includes(version);
 }
 
 async function expectOrderAtHome(home: Broker): Promise<void> {

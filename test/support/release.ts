@@ -9,12 +9,13 @@ export const releases = {
   "0.3": "0703ea8b",
   "0.4": "ddcf7073",
   "0.5": "210faa05",
+  "0.6": "b26c168f",
 } as const;
 
 export type Version = keyof typeof releases;
 
 /** CI reads the state that this release stored. The release tests read that of the others. */
-export const latestVersion: Version = "0.5";
+export const latestVersion: Version = "0.6";
 
 const cwd = join(import.meta.dirname, "../..");
 

@@ -13,6 +13,7 @@ interface KnownModules {
   "functions/telemetry/health.ts": typeof import("../../../functions/telemetry/health.ts");
   "functions/telemetry/poller.ts": typeof import("../../../functions/telemetry/poller.ts");
   "functions/telemetry/standby.ts": typeof import("../../../functions/telemetry/standby.ts");
+  "gateway/index.ts": typeof import("../../../gateway/index.ts");
   "infra/index.ts": typeof import("../../../infra/index.ts");
   "local/network.ts": typeof import("../../../local/network.ts");
   "local/runtime.ts": typeof import("../../../local/runtime.ts");

@@ -7,6 +7,7 @@ import { laterKeys } from "./later-keys.ts";
 import { keysSince03 } from "./since-0.3/keys.ts";
 import { keysSince04 } from "./since-0.4/keys.ts";
 import { keysSince05 } from "./since-0.5/keys.ts";
+import { keysSince06 } from "./since-0.6/keys.ts";
 import { synthesiseApp } from "./stacks.ts";
 
 /** Stack name to logical id to the properties that identify the resource. */
@@ -109,6 +110,8 @@ export async function synthesiseResources(
     await addNetworkWithFunctions(checkout, app, keysSince04, "FourthApplication");
     if (version === "0.4") return;
     await addStacksSince05(checkout, app);
+    if (version === "0.5") return;
+    await addStacksSince06(checkout, app);
   });
   for (const { name, template } of synthesised) {
     const resources = Object.entries<Resource>(template.Resources);
@@ -206,6 +209,21 @@ async function addStacksSince05(checkout: string, app: App): Promise<void> {
     maxBatchingWindow: Duration.seconds(5),
   });
   new infra.AuditTable(stack, "Commits").grantTransactions(worker);
+}
+
+async function addStacksSince06(checkout: string, app: App): Promise<void> {
+  const { Stack, aws_ecs: ecs } = requireCdk(checkout);
+  const infra = await importFrom(checkout, "infra/index.ts");
+  const network = infra.readNetwork(keysSince06);
+  const eu = infra.buildNetwork(app, network).find(({ broker }) => broker === "eu");
+  const stack = new Stack(app, "SixthApplication", {
+    env: { region: "eu-west-1", account: "111111111111" },
+  });
+  const image = ecs.ContainerImage.fromRegistry("example.invalid/worker");
+  const task = new ecs.FargateTaskDefinition(stack, "Task");
+  eu?.queue("jobs").addWorker(task.addContainer("Worker", { image }));
+  const table = new infra.AuditTable(stack, "Commits");
+  new infra.OutboxSweep(stack, "Sweep", { network, broker: "eu", table, destinations: ["jobs"] });
 }
 
 function identifyResource({ Type, Properties = {} }: Resource): Record<string, unknown> {

@@ -6,9 +6,9 @@ import { readScenario, type ScenarioState } from "./scenario.ts";
 import { scenariosByVersion } from "./scenarios.ts";
 
 /** Tests that the current code finishes the work that a release left in each feature scenario. */
-export function testScenarioState(version: Version): void {
+export function testScenarioState(version: Version, commit: string = releases[version]): void {
   test.for(scenariosByVersion[version])("$claim", async (scenario) => {
-    const state = readFixture<ScenarioState>(releases[version], `${scenario.name}-state`);
+    const state = readFixture<ScenarioState>(commit, `${scenario.name}-state`);
     await readScenario(scenario, { checkout: currentCheckout }, state);
   });
 }

@@ -13,6 +13,9 @@ import { sharedScenario } from "./since-0.4/shared.ts";
 import { entryScenario } from "./since-0.5/entries.ts";
 import { stableIdScenario } from "./since-0.5/stable-ids.ts";
 import { transactionScenario } from "./since-0.5/transactions.ts";
+import { editionScenario } from "./since-0.6/edition.ts";
+import { gatewayScenario } from "./since-0.6/gateway.ts";
+import { transactScenario } from "./since-0.6/transact.ts";
 
 const since03 = [
   journalScenario,
@@ -31,6 +34,7 @@ const since04 = [
   cancellationScenario,
 ];
 const since05 = [transactionScenario, entryScenario, stableIdScenario];
+const since06 = [transactScenario, editionScenario, gatewayScenario];
 
 /** The scenarios that each release can run. */
 export const scenariosByVersion: Record<Version, readonly Scenario[]> = {
@@ -39,4 +43,5 @@ export const scenariosByVersion: Record<Version, readonly Scenario[]> = {
   "0.3": since03,
   "0.4": [...since03, ...since04],
   "0.5": [...since03, ...since04, ...since05],
+  "0.6": [...since03, ...since04, ...since05, ...since06],
 };

@@ -14,8 +14,13 @@ interface MetricMetadata {
 
 /** Returns the metrics, with their dimensions, and the log lines that 0.3 added. */
 export async function readMetricNamesSince03(checkout: string): Promise<Record<string, Surface>> {
+  return describeReports(await listReports(checkout));
+}
+
+/** Runs each report, and returns the metrics and log lines that it wrote. */
+export function describeReports(reports: Record<string, () => void>): Record<string, Surface> {
   const names: Record<string, Surface> = {};
-  for (const [event, report] of Object.entries(await listReports(checkout))) {
+  for (const [event, report] of Object.entries(reports)) {
     const hooks = installProcessHooks(0);
     try {
       report();

@@ -1,0 +1,76 @@
+import { expect } from "vitest";
+import { createOnceTable, createTable } from "../../../../local/tables.ts";
+import { importFrom } from "../checkout.ts";
+import { waitForEmptyQueues } from "../inbox.ts";
+import { configurePair } from "../pair.ts";
+import { type Broker, physicalName } from "../queues.ts";
+import {
+  listTexts,
+  type Scenario,
+  type SentIds,
+  startConsumers,
+  upgradeBrokers,
+} from "../scenario.ts";
+import type { SteppedNetwork } from "../stepped-network.ts";
+
+const commits = physicalName("us", "app-commits");
+const seats = physicalName("us", "app-seats");
+
+/**
+ * Leaves the rows of `transact`: a commit and a refusal whose outputs were sent, and one of each
+ * with pending outputs. As in the `transactions` scenario, the second caller runs the code of `eu`.
+ */
+export const transactScenario: Scenario = {
+  name: "transact",
+  claim: "a repeated call of transact keeps its outcome, and sends its pending outputs",
+  configuration: configurePair({ queues: ["bookings", "declines"] }),
+  async prepare(network) {
+    const { dynamodb } = network.clients("us");
+    await createOnceTable(dynamodb, commits);
+    await createTable(dynamodb, { name: seats, partitionKey: "id" });
+  },
+  start,
+  finish,
+};
+
+async function start(network: SteppedNetwork): Promise<SentIds> {
+  const book = await openBookings(network, "us");
+  expect(await book("ann", "1A")).toMatchObject({ isNew: true, isRefused: false });
+  expect(await book("bob", "1A")).toMatchObject({ isNew: true, isRefused: true });
+  network.failingQueues.set(/us-sys-ingress/, "rejected");
+  expect(await book("cy", "2A")).toMatchObject({ isRefused: false, hasPendingOutputs: true });
+  expect(await book("di", "2A")).toMatchObject({ isRefused: true, hasPendingOutputs: true });
+  network.failingQueues.clear();
+  return {};
+}
+
+async function finish(network: SteppedNetwork): Promise<void> {
+  await upgradeBrokers(network);
+  const book = await openBookings(network, "eu");
+  // Each seat is free, so a call that ran again would book it.
+  for (const [id, isRefused] of Object.entries({ ann: false, bob: true, cy: false, di: true }))
+    expect(await book(id, `free for ${id}`), id).toMatchObject({ isNew: false, isRefused });
+
+  const { inbox } = await startConsumers(network, "us", ["bookings", "declines"]);
+  await network.runFor(4);
+  expect(await waitForEmptyQueues(network)).toEqual([]);
+  expect(listTexts(inbox)).toEqual({ bookings: ["ann", "cy"], declines: ["bob", "di"] });
+}
+
+/** Returns a function that books a seat at `us`, with the client of the given broker's version. */
+async function openBookings(network: SteppedNetwork, version: Broker) {
+  const checkout = network.checkoutOf(version);
+  const { transact } = await importFrom(checkout, "client/index.ts");
+  const connection = await network.connect("us", { checkout, onProblem: () => {} });
+  return (id: string, seat: string) =>
+    transact(
+      (tx) => {
+        const Item = { id: { S: seat } };
+        const ConditionExpression = "attribute_not_exists(id)";
+        tx.write({ Put: { TableName: seats, Item, ConditionExpression } });
+        tx.send("bookings", id);
+        tx.onConditionFailed((refusal) => refusal.send("declines", id));
+      },
+      { table: commits, connection, id },
+    );
+}
