@@ -25,6 +25,12 @@ type BatchHandler<M> = (messages: [M, ...M[]]) => unknown;
 
 /** If this many messages fail alone and none succeeds, the cause is not one of the messages. */
 const maxFailedTrials = 4;
+/**
+ * One success does not rule out an outage, which can start later or spare some messages. The trials
+ * therefore repeat each time that this many messages have failed alone. They then stop the split
+ * only after this many failures, because a wrong stop fails healthy messages.
+ */
+const maxLaterFailures = 8;
 
 /**
  * Runs a batch handler, and returns each message's verdict in order. If the handler throws, it runs
@@ -50,6 +56,8 @@ class BatchRun<M extends BatchMessage> {
   readonly #messages: readonly M[];
   readonly #options: BatchOptions<M>;
   #hasSucceeded = false;
+  /** The messages that have failed alone since the last trials. */
+  #failedCount = 0;
 
   constructor(handler: BatchHandler<M>, messages: readonly M[], options: BatchOptions<M>) {
     this.#handler = handler;
@@ -71,14 +79,16 @@ class BatchRun<M extends BatchMessage> {
 
   /** Runs single messages until one succeeds. If too many fail, the others share the failure. */
   async #trySingly(failure: BatchFailure): Promise<void> {
-    let failedCount = 0;
-    while (!this.#hasSucceeded && failedCount < maxFailedTrials) {
-      const message = chooseTrial(this.#listUndecided(), failedCount);
+    if (this.#hasSucceeded && this.#failedCount < maxLaterFailures) return;
+    const limit = this.#hasSucceeded ? maxLaterFailures : maxFailedTrials;
+    this.#hasSucceeded = false;
+    this.#failedCount = 0;
+    while (!this.#hasSucceeded && this.#failedCount < limit) {
+      const message = chooseTrial(this.#listUndecided(), this.#failedCount, limit);
       if (!message) return;
       await this.#attempt([message]);
-      const verdict = this.verdicts.get(message);
-      if (isFailure(verdict) && !isUnrecoverable(verdict.error, message.id)) failedCount += 1;
     }
+    this.#failedCount = 0;
     if (!this.#hasSucceeded) this.#decide(this.#listUndecided(), { error: failure });
   }
 
@@ -98,6 +108,7 @@ class BatchRun<M extends BatchMessage> {
       });
     };
     await (this.#options.admit?.(part, run) ?? run(part));
+    if (part.length === 1 && this.#hasRecoverableFailure(part[0] as M)) this.#failedCount += 1;
     return failure;
   }
 
@@ -121,6 +132,11 @@ class BatchRun<M extends BatchMessage> {
     return isAlone ? undefined : failure;
   }
 
+  #hasRecoverableFailure(message: M): boolean {
+    const verdict = this.verdicts.get(message);
+    return isFailure(verdict) && !isUnrecoverable(verdict.error, message.id);
+  }
+
   #decide(messages: readonly M[], verdict: Verdict): void {
     for (const message of messages) {
       this.verdicts.set(message, verdict);
@@ -137,12 +153,16 @@ class BatchRun<M extends BatchMessage> {
  * Bad messages are often adjacent, and they return together. The trials therefore start with the
  * least delivered message, spread over the batch, and differ between deliveries.
  */
-function chooseTrial<M extends BatchMessage>(messages: M[], failedCount: number): M | undefined {
+function chooseTrial<M extends BatchMessage>(
+  messages: M[],
+  failedCount: number,
+  limit: number,
+): M | undefined {
   const groups = groupBy(messages, ({ groupId }, index) => groupId ?? index);
   const heads = [...groups.values()]
     .map(([head]) => head as M)
     .sort((left, right) => left.deliveryCount - right.deliveryCount);
-  const step = heads.length / maxFailedTrials + (heads[0]?.deliveryCount ?? 1) - 1;
+  const step = heads.length / limit + (heads[0]?.deliveryCount ?? 1) - 1;
   return heads[Math.floor(failedCount * step) % heads.length];
 }
 

@@ -8,6 +8,7 @@ import {
   SpanMqError,
   UnrecoverableError,
 } from "../../../client/index.ts";
+import { sha256 } from "../../support/hash.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
 
 useFakeClock();
@@ -112,6 +113,53 @@ describe.for([
     await consume((messages) => calls.push([]) && handler(messages), { handlerTimeout: 100 });
     await advance(900);
     expect([calls.length, broker.queue.size]).toEqual([1, 100]);
+  });
+});
+
+describe("a batch of 1,000 messages", () => {
+  const texts = Array.from({ length: 1_000 }, (_, index) => String(index));
+  const scatter = (text: string) => Number.parseInt(sha256(text).slice(0, 4), 16);
+
+  async function consume(bad: readonly string[]) {
+    broker.enqueue(texts);
+    await broker.connection.consumeBatch("jobs", failOn(bad), { maxMessages: 1_000 });
+    await advance(900);
+    expect(calls[0]).toHaveLength(1_000);
+  }
+
+  test.for<[string, (text: string) => boolean]>([
+    ["the first quarter needs", (text) => Number(text) < 250],
+    ["every fourth message needs", (text) => Number(text) % 4 === 0],
+    ["a scattered quarter needs", (text) => scatter(text) % 4 === 0],
+  ])("stops its split in an outage, although %s no database", async ([, succeeds]) => {
+    await consume(texts.filter((text) => !succeeds(text)));
+    expect(calls.length).toBeLessThan(200);
+    expect(broker.queue.size).toBe(1_000 - rows.length);
+  });
+
+  test("stops its split if the database fails after the first calls", async () => {
+    const bad = ["500"];
+    broker.enqueue(texts);
+    const handler = failOn(bad);
+    await broker.connection.consumeBatch(
+      "jobs",
+      (messages) => {
+        if (calls.length === 3) bad.push(...texts);
+        return handler(messages);
+      },
+      { maxMessages: 1_000 },
+    );
+    await advance(900);
+    expect([rows.length > 0, calls.length < 40]).toEqual([true, true]);
+  });
+
+  test.for<[string, (text: string) => boolean]>([
+    ["the first 300", (text) => Number(text) < 300],
+    ["the last 300", (text) => Number(text) >= 700],
+    ["a scattered fifth", (text) => scatter(text) % 5 === 0],
+  ])("handles all other messages if %s fail", async ([, fails]) => {
+    await consume(texts.filter(fails));
+    expect(rows.toSorted()).toEqual(texts.filter((text) => !fails(text)).sort());
   });
 });
 
