@@ -93,6 +93,7 @@ function listFigures(results: BenchResults): Measure[] {
   return [
     results.growth,
     results.binary,
+    results.heap,
     results.model,
     results.standby?.figures,
     results.drain,

@@ -10,6 +10,7 @@ export const parts = [
   "growth",
   "cpu",
   "binary",
+  "heap",
   "throughput",
   "client",
   "linger",
@@ -64,6 +65,7 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   growth      upkeep with ten times the brokers, destinations or clients (ignores --messages)
   cpu         CPU of dispatch alone, with stub ports
   binary      CPU to encode and decode a binary body, beside Buffer (ignores --messages)
+  heap        growth of V8's young generation under the bridge's limit (ignores --messages)
   throughput  messages a second across the embedded link and JMS bridge, beside a bare loop of the SDK
   client      the client's send and consume, beside an SDK loop and sqs-consumer
   linger      batch size and price of independent sends with lingerMs (ignores --messages)

@@ -10,6 +10,7 @@ import { type LinkCost, measureCost } from "./cost/measure-cost.ts";
 import { measureLinger } from "./cost/measure-linger.ts";
 import { measureBinary } from "./cpu/measure-binary.ts";
 import { measureCpu, type SourceCpu } from "./cpu/measure-cpu.ts";
+import { measureHeap } from "./cpu/measure-heap.ts";
 import { measureGateway } from "./gateway/measure-gateway.ts";
 import { measureReplies } from "./gateway/measure-replies.ts";
 import { measureSubscribers } from "./gateway/measure-subscribers.ts";
@@ -43,6 +44,7 @@ export interface BenchResults {
   readonly growth?: readonly Figure[];
   readonly cpu?: readonly SourceCpu[];
   readonly binary?: readonly Figure[];
+  readonly heap?: readonly Figure[];
   readonly throughput?: readonly Throughput[];
   readonly client?: readonly ClientComparison[];
   readonly linger?: readonly Figure[];
@@ -79,6 +81,7 @@ export async function run(
     ...(only.includes("growth") && { growth: await measureGrowth(log) }),
     ...(only.includes("cpu") && { cpu: await measureCpu(messages, log) }),
     ...(only.includes("binary") && { binary: measureBinary(log) }),
+    ...(only.includes("heap") && { heap: measureHeap(log) }),
     ...(await measureOnEmulators({ messages, only }, log)),
     ...(only.includes("client") && { client: await measureClient(messages, log) }),
     ...(only.includes("startup") && { startup: await measureStartup(log) }),

@@ -46,7 +46,7 @@ test.for([
   {
     rule: "an unknown part",
     args: ["--only", "speed"],
-    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, binary, throughput, client, linger, startup, local, gateway, subscribers, bridge, large, replies, outage, model, standby, drain, promotion, bundles",
+    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, binary, heap, throughput, client, linger, startup, local, gateway, subscribers, bridge, large, replies, outage, model, standby, drain, promotion, bundles",
   },
   { rule: "an unknown option", args: ["--jason"], says: "Unknown option '--jason'" },
   { rule: "an argument", args: ["calls"], says: "Unexpected argument 'calls'" },
