@@ -1,7 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { browseQueue, getDecodedMessage } from "../../client/internal.ts";
-import type { Destination } from "../../core/destination/destination.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isTemporary } from "../../core/destination/temporary.ts";
+import { isExpired } from "../../core/routing/expiry.ts";
+import { compileSelector } from "../../core/selector/compile.ts";
 import { limitExceeded, unsupported } from "../errors.ts";
 import {
   addReceiver,
@@ -9,11 +12,13 @@ import {
   readSelector,
   translateSelector,
 } from "./consumer-request.ts";
-import type { Sink } from "./consuming/held-message.ts";
+import type { HeldMessage, Sink } from "./consuming/held-message.ts";
 import type { ConnectionScope, Receiver } from "./scope.ts";
 
 const maxMessages = 1_000;
 const maxSampleBytes = 32 * 1_024 * 1_024;
+
+type Browsed = Pick<HeldMessage, "message" | "deliveryCount">;
 
 export interface BrowserSink extends Sink {
   deliver(bytes: Buffer): void;
@@ -28,7 +33,7 @@ export class Browser implements Receiver {
   readonly isBusy = false;
   readonly #scope: ConnectionScope;
   readonly #sink: BrowserSink;
-  #remaining: Buffer[] = [];
+  readonly #remaining: Buffer[] = [];
   #phase: "opening" | "open" | "ended" = "opening";
 
   constructor(scope: ConnectionScope, request: BrowserRequest, sink: BrowserSink) {
@@ -62,8 +67,7 @@ export class Browser implements Receiver {
     const { destination: queue } = request;
     const { prefetchers, recentSends, scheduleSample } = this.#scope.broker;
     addReceiver(this.#scope, this, queue);
-    if (isTemporary(queue)) throw unsupported("browsing a temporary queue", "consume it");
-    if (queue.kind !== "queue") throw unsupported("browsing a topic", "subscribe to it");
+    if (!queue.kind.endsWith("queue")) throw unsupported("browsing a topic", "subscribe to it");
     const selector = readSelector(translateSelector(this.#scope, request));
     // A JMS application expects to see the messages that it has just sent.
     await Promise.all([prefetchers.stopUnused(queue), sleep(recentSends.getRemainingMs(queue))]);
@@ -75,24 +79,51 @@ export class Browser implements Receiver {
   }
 
   async #takeSample(queue: Destination, selector: string | undefined): Promise<void> {
-    const { context, deliveryCounts, budgets } = this.#scope.broker;
-    const budget = budgets.deliveries;
+    const budget = this.#scope.broker.budgets.deliveries;
     if (!this.#isOpening()) return;
     if (budget.isSpent)
       throw limitExceeded(
         `the gateway's consumers and browsers hold ${budget.maxBytes} bytes (maxBufferedBytes): browse later`,
       );
+    const queued = isTemporary(queue) ? [] : await this.#readQueue(queue, selector);
+    if (!this.#isOpening()) return;
+    // A consumer may have taken a message since the browser saw it.
+    const found = [...this.#listHeld(queue, selector), ...queued];
+    const sample = [...new Map(found.map((browsed) => [browsed.message.id, browsed])).values()]
+      .sort((left, right) => left.message.timestamp - right.message.timestamp)
+      .slice(0, maxMessages);
+    let sampleBytes = 0;
+    for (const { message, deliveryCount } of sample) {
+      if (sampleBytes >= maxSampleBytes) break;
+      const bytes = this.#sink.encode(message, deliveryCount);
+      sampleBytes += bytes.length;
+      budget.take(bytes.length);
+      this.#remaining.push(bytes);
+    }
+  }
+
+  async #readQueue(queue: Destination, selector: string | undefined): Promise<Browsed[]> {
+    const { context, deliveryCounts } = this.#scope.broker;
     const options = { maxMessages, ...(selector !== undefined && { selector }) };
     const sample = await browseQueue(context, queue, options, maxSampleBytes);
-    const encoded = sample
-      .toSorted((left, right) => left.timestamp - right.timestamp)
-      .map((received) => {
-        const count = deliveryCounts.ignoreReceive("", received);
-        return this.#sink.encode(getDecodedMessage(received), count);
-      });
-    if (!this.#isOpening()) return;
-    this.#remaining = encoded;
-    for (const { length } of encoded) budget.take(length);
+    return sample.map((received) => ({
+      message: getDecodedMessage(received),
+      deliveryCount: deliveryCounts.ignoreReceive("", received),
+    }));
+  }
+
+  /** SQS hides the messages that this gateway's consumers have prefetched. */
+  #listHeld(queue: Destination, selector: string | undefined): Browsed[] {
+    const { prefetchers, temporaries } = this.#scope.broker;
+    const holder = isTemporary(queue) ? temporaries.openPrefetcher(queue) : prefetchers;
+    const keys = splitComposite(queue).map(toDestinationKey);
+    const matches = compileSelector(selector ?? "TRUE");
+    return holder
+      .listHeld()
+      .filter(
+        ({ message }) => isTemporary(queue) || keys.includes(toDestinationKey(message.destination)),
+      )
+      .filter(({ message }) => !isExpired(message, Date.now()) && matches(message));
   }
 
   #isOpening(): boolean {

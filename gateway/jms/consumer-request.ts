@@ -12,6 +12,7 @@ import type { ConnectionScope, Receiver } from "./scope.ts";
 const acceptedOptions = [
   "consumer.exclusive",
   "consumer.priority",
+  "consumer.retroactive",
   "consumer.prefetchSize",
   "consumer.dispatchAsync",
 ];
@@ -34,7 +35,11 @@ export interface ConsumerRequest extends BrowserRequest {
   readonly subscription?: NamedSubscription | undefined;
   readonly exclusive?: boolean | undefined;
   readonly priority?: number | undefined;
+  /** It only causes a warning. */
+  readonly isRetroactive?: boolean | undefined;
 }
+
+type ConsumerOptions = Pick<ConsumerRequest, "exclusive" | "priority" | "isRetroactive">;
 
 const literal = "'(?:[^']|'')*'";
 const idComparison = String.raw`\bJMSMessageID\s*(?:=|<>|(?:NOT\s+)?IN\s*\()(?:[\s,]*${literal})+`;
@@ -42,14 +47,15 @@ const idComparison = String.raw`\bJMSMessageID\s*(?:=|<>|(?:NOT\s+)?IN\s*\()(?:[
 const comparisonOrLiteral = new RegExp(`(${idComparison})|${literal}`, "gi");
 
 /** Reads the options in an address such as `orders?consumer.exclusive=true`. */
-export function readConsumerOptions(address: string): { exclusive: boolean; priority: number } {
+export function readConsumerOptions(address: string): ConsumerOptions {
   const options = parseDestinationOptions(address);
   const unknown = Object.keys(options).find((name) => !acceptedOptions.includes(name));
   if (unknown !== undefined)
     throw unsupported(`the destination option ${unknown}`, `remove it from ${address}`);
   return {
     exclusive: options["consumer.exclusive"] === "true",
-    priority: Number(options["consumer.priority"] ?? 0),
+    priority: Number(options["consumer.priority"] ?? 0) || 0,
+    isRetroactive: options["consumer.retroactive"] === "true",
   };
 }
 

@@ -23,8 +23,6 @@ import type { Prefetcher } from "./consuming/prefetcher.ts";
 import { readCorrelationIds } from "./consuming/selector-text.ts";
 import type { ConnectionScope, Ending, Receiver } from "./scope.ts";
 
-/** A long poll returns a waiting message at once, so a queue that is silent this long is empty. */
-const emptyAfterMs = 500;
 /** A consumer of correlation ids opens before the broker has moved the messages that wait for it. */
 const backlogMoveMs = 2_000;
 const maxDeclinedIds = 10_000;
@@ -44,6 +42,9 @@ export class Consumer implements Receiver, Reader {
   readonly opened: Promise<void>;
   readonly connection: ConnectionScope;
   readonly destination: Destination;
+  readonly priority: number;
+  readonly isExclusive: boolean;
+  hasOpened = false;
   correlationIds: readonly string[] | undefined;
   /** Whether it has settled a message in a transaction. */
   usesTransactions = false;
@@ -63,6 +64,8 @@ export class Consumer implements Receiver, Reader {
   constructor(scope: ConnectionScope, request: ConsumerRequest, sink: ConsumerSink) {
     this.connection = scope;
     this.destination = request.destination;
+    this.priority = request.priority ?? 0;
+    this.isExclusive = request.exclusive === true && request.destination.kind.endsWith("queue");
     this.#sink = sink;
     this.#noLocal = request.destination.kind.endsWith("topic") && request.noLocal === true;
     this.opened = this.#open(request).catch((error: unknown) => this.fail(error));
@@ -147,9 +150,8 @@ export class Consumer implements Receiver, Reader {
   resume(): void {
     if (this.#phase !== "open" || !this.#prefetcher) return;
     this.#prefetcher.dispatch();
-    const emptyAt = Math.max(this.#prefetcher.quietSince + emptyAfterMs, this.#expectsBacklogUntil);
     if (!this.#sink.isPulling) this.#cancelPull();
-    else if (!this.#pullTimer) this.#endPullAfter(emptyAt - Date.now());
+    else if (!this.#pullTimer) this.#endPullAfter(this.#getSilenceMs(this.#prefetcher));
   }
 
   /**
@@ -171,8 +173,9 @@ export class Consumer implements Receiver, Reader {
     this.#phase = "ended";
     this.#cancelPull();
     this.connection.receivers.delete(this);
-    this.#prefetcher?.remove(this);
     for (const held of this.#unsettled) this.settle(held, hasFailed(held) ? "failed" : "released");
+    // This comes last, so that its groups move to their next owners whole and in order.
+    this.#prefetcher?.remove(this);
   }
 
   fail(error: unknown): void {
@@ -185,6 +188,8 @@ export class Consumer implements Receiver, Reader {
     const { connection } = this;
     const { subscription } = request;
     addReceiver(connection, this, request.destination);
+    if (request.isRetroactive)
+      connection.broker.prefetchers.warnings.noteRetroactive(this.destination);
     const guardedKey = connection.rights.isRestricted ? subscription?.key : undefined;
     if (guardedKey) await checkSubscriptionRights(connection, guardedKey);
     if (!this.#isOpening()) return;
@@ -196,6 +201,7 @@ export class Consumer implements Receiver, Reader {
     if (guardedKey) await checkSubscriptionRights(connection, guardedKey);
     if (!this.#isOpening()) return;
     this.#phase = "open";
+    this.hasOpened = true;
     // Camel asks again anyway, and cannot add new ids to its selector while it waits.
     if (this.correlationIds && !this.correlationIds.every(isCamelId))
       this.#expectsBacklogUntil = Date.now() + backlogMoveMs;
@@ -236,14 +242,25 @@ export class Consumer implements Receiver, Reader {
     });
   }
 
-  #encode({ message, deliveryCount }: HeldMessage): Buffer | undefined {
+  #encode({ message, deliveryCount, isFirstOfGroup }: HeldMessage): Buffer | undefined {
     try {
-      return this.#sink.encode(message, deliveryCount);
+      return this.#sink.encode(message, deliveryCount, isFirstOfGroup);
     } catch (cause) {
       const text = `message ${message.id} has no form in its consumer's protocol: ${describeFailure(cause)}`;
       this.connection.broker.context.onProblem(new Error(text, { cause }));
       return undefined;
     }
+  }
+
+  /** Returns how much longer the destination must stay silent before it counts as empty. */
+  #getSilenceMs({ silence }: Prefetcher): number {
+    const emptyAt = Math.max(silence.emptyAt, this.#expectsBacklogUntil);
+    // A JMS application expects to receive the message that it has just sent.
+    const routingMs = this.connection.broker.recentSends.getRemainingMs(
+      this.destination,
+      silence.receivedAt,
+    );
+    return Math.max(emptyAt - Date.now(), routingMs);
   }
 
   #endPullAfter(delayMs: number): void {

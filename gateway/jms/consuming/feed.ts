@@ -21,6 +21,7 @@ import type { DeliveryCounts } from "./delivery-counts.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { RecentMap } from "./recent-map.ts";
 import { waitForRouting } from "./routing.ts";
+import type { StallWatch } from "./stall-watch.ts";
 
 const diskCheckMs = 5_000;
 const diskReportMs = 60_000;
@@ -35,6 +36,7 @@ export interface FeedResources {
   readonly deliveries: Budget;
   /** Counts each message once, however many backlogs hold it. */
   readonly backlogs: Budget;
+  readonly stalls: StallWatch;
   /** For the id of a message that the gateway published: the latest subscriber's number by then. */
   readonly published: RecentMap<number>;
 }
@@ -89,12 +91,13 @@ export class Feed implements Relay {
   }
 
   subscribe(number: number, selector: string | undefined): Prefetcher {
-    const { counts, deliveries, backlogs } = this.#resources;
+    const { counts, deliveries, backlogs, stalls } = this.#resources;
     const matches = selector === undefined ? () => true : compileSelector(selector);
     const prefetcher = new Prefetcher(counts, deliveries, {
       isTopic: true,
       subscription: `subscriber/${number}`,
       policies: this.#context.config.destinationPolicies,
+      stalls,
       onUnused: () => this.#unsubscribe(subscriber),
     });
     const backlog = new Backlog({

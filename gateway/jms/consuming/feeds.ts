@@ -7,6 +7,7 @@ import type { DeliveryCounts } from "./delivery-counts.ts";
 import { Feed, type FeedResources } from "./feed.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 import { RecentMap } from "./recent-map.ts";
+import type { StallWatch } from "./stall-watch.ts";
 
 export interface OpenPrefetcher {
   readonly prefetcher: Prefetcher;
@@ -31,9 +32,14 @@ export class Feeds {
   readonly #closing = new TaskSet();
   #subscriberCount = 0;
 
-  constructor(context: ConnectionContext, counts: DeliveryCounts, deliveries: Budget) {
+  constructor(
+    context: ConnectionContext,
+    counts: DeliveryCounts,
+    deliveries: Budget,
+    stalls: StallWatch,
+  ) {
     const backlogs = new Budget(deliveries.maxBytes);
-    this.#resources = { context, counts, deliveries, backlogs, published: new RecentMap() };
+    this.#resources = { context, counts, deliveries, backlogs, stalls, published: new RecentMap() };
   }
 
   /** Receives a topic until the gateway closes. Resolves when the subscription is in effect. */

@@ -17,6 +17,8 @@ export interface HeldMessage {
   readonly message: Message;
   /** JMSXDeliveryCount for the next delivery to a client. */
   deliveryCount: number;
+  /** JMSXGroupFirstForConsumer for this delivery. */
+  isFirstOfGroup?: boolean;
   /** Set it before `settle("refused")`. */
   rejection?: Rejection | undefined;
   /** After `settle("accepted")`, resolves with whether SQS deleted the message. */
@@ -32,6 +34,10 @@ export interface Reader {
   readonly connection: { readonly clientID: string; hasEnded(): boolean };
   /** How many messages it can take now. */
   readonly credit: number;
+  readonly priority?: number;
+  readonly isExclusive?: boolean;
+  /** Whether its client has been told that it is open. */
+  readonly hasOpened?: boolean;
   /** Set if its selector only lists correlation ids. */
   readonly correlationIds?: readonly string[] | undefined;
   accepts(message: Message): boolean;
@@ -62,7 +68,7 @@ export interface Sink {
   /** Called before the first delivery, so that the client can be answered. */
   onOpen(): void;
   /** Throws if the protocol cannot express the message. A consumer then dead-letters it. */
-  encode(message: Message, deliveryCount: number): Buffer;
+  encode(message: Message, deliveryCount: number, isFirstOfGroup?: boolean): Buffer;
   /** The consumer or browser could not open, or cannot continue. It has ended. */
   fail(error: unknown): void;
 }

@@ -5,6 +5,7 @@ import {
   TaskSet,
   waitUntil,
 } from "../../../client/internal.ts";
+import type { Destination } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Message } from "../../../core/message/message.ts";
 import type { StoredPolicy } from "../../../core/policy/policy.ts";
@@ -12,31 +13,18 @@ import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
 import { Gatherer } from "../../gatherer.ts";
+import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
-import type { Outcome, Reader, ReaderObserver } from "./held-message.ts";
+import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";
 import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
-import {
-  type Entry as HeldEntry,
-  toFailureVerdict,
-  toRejectionVerdict,
-  type Verdict,
-} from "./verdicts.ts";
+import { type Obstacle, Returns } from "./returns.ts";
+import { Silence } from "./silence.ts";
+import type { StallWatch } from "./stall-watch.ts";
+import { type Entry, toFailureVerdict, toRejectionVerdict, type Verdict } from "./verdicts.ts";
 
 /** For each reader: the most credit that is fetched ahead. */
 const maxCredit = 1_000;
-/** A queue message that no reader has credit for goes back, so that other consumers can have it. */
-const maxWaitMs = 5_000;
-/** One that no reader wants goes back sooner. Camel replaces its consumer well within this time. */
-const maxUnwantedMs = 2_000;
-/** It may well come back to this gateway, so it stays hidden a second longer each time. */
-const maxUnwantedDelayMs = 30_000;
-/** A late reply may never find a consumer, so it is checked less often. */
-const maxLateReplyDelayMs = 900_000;
-/** One that has been received this often has found no other consumer for about a minute. */
-const stuckReceiveCount = 10;
 const returnCheckMs = 1_000;
-/** Readers renew their credit right after a drain. A poll is still open after so short a gap. */
-const maxCreditGapMs = 100;
 /** Crash window: if the gateway dies meanwhile, SQS redelivers the acknowledged message. */
 const maxDeleteDelayMs = 50;
 
@@ -47,28 +35,35 @@ export interface PrefetcherOptions {
   /** Names a topic subscription in the delivery counts. */
   readonly subscription?: string;
   readonly policies?: readonly StoredPolicy[] | undefined;
+  /** Shared with the other prefetchers of its queue. */
+  readonly competitors?: Competitors | undefined;
+  /** The broker chose its reader, so it passes no message to those of other prefetchers. */
+  readonly hasPrivateQueue?: boolean;
+  /** The client library passes it one message of a group at a time. */
+  readonly ordersGroups?: boolean;
+  readonly stalls?: StallWatch | undefined;
+  readonly onNewGroup?: ((destination: Destination) => void) | undefined;
   /** Called when the last reader has left. */
   onUnused(): void;
   /** Called for the first message that keeps coming back although no reader wants it. */
   onStuck?(received: SpanMqMessage): void;
 }
 
-interface Entry extends HeldEntry {
-  holding?: Holding | undefined;
-}
-
 /**
- * Passes the messages of one client consumer to its readers, in turn and within their credit. Each
+ * Passes the messages of one client consumer to its readers, within their credit. Each
  * message is a handler call that lasts until a client settles it. The client library therefore
  * extends its visibility, applies the redelivery policy and tells the standby.
  */
 export class Prefetcher implements FlowControl {
+  readonly silence = new Silence();
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
   readonly #stopWatchingBudget: () => void;
   readonly #options: PrefetcherOptions;
-  /** In order of their next turn. */
-  readonly #readers = new Map<Reader, Holding>();
+  readonly #competitors: Competitors;
+  readonly #returns: Returns;
+  readonly #readers = new Map<Reader, Competitor>();
+  readonly #unsettled = new Set<Entry>();
   readonly #deletions = new WeakMap<SpanMqMessage, (isDeleted: boolean) => void>();
   readonly #capacityListeners: (() => void)[] = [];
   readonly #deletes = new Gatherer(maxDeleteDelayMs);
@@ -77,13 +72,9 @@ export class Prefetcher implements FlowControl {
   #waiting: Entry[] = [];
   #heldCount = 0;
   #heldBytes = 0;
-  #unsettledCount = 0;
   #receivedCount = 0;
-  #quietSince = Date.now();
-  #noCreditSince: number | undefined = 0;
   #returnTimer: NodeJS.Timeout | undefined;
   #observer: ReaderObserver | undefined;
-  #hasReportedStuck = false;
   #isStopped = false;
 
   constructor(counts: DeliveryCounts, budget: Budget, options: PrefetcherOptions) {
@@ -91,6 +82,9 @@ export class Prefetcher implements FlowControl {
     this.#budget = budget;
     this.#stopWatchingBudget = budget.onRoom(() => this.dispatch());
     this.#options = options;
+    this.#competitors = options.competitors ?? new Competitors();
+    this.#competitors.dispatchers.add(this.#dispatchWaiting);
+    this.#returns = new Returns({ ...options, giveBack: (...args) => this.#giveBack(...args) });
   }
 
   get readerCount(): number {
@@ -99,16 +93,11 @@ export class Prefetcher implements FlowControl {
 
   /** Whether a client or its transaction still holds a message. */
   get hasUnsettled(): boolean {
-    return this.#unsettledCount > 0;
-  }
-
-  /** Since when the prefetcher has asked for messages without getting one. */
-  get quietSince(): number {
-    return this.#quietSince;
+    return this.#unsettled.size > 0;
   }
 
   add(reader: Reader): void {
-    this.#readers.set(reader, { count: 0, bytes: 0 });
+    this.#readers.set(reader, this.#competitors.add(reader));
     this.#observer?.onReaderAdded();
   }
 
@@ -124,6 +113,13 @@ export class Prefetcher implements FlowControl {
     return [...this.#readers.keys()];
   }
 
+  /** Lists the messages that are hidden in SQS, and that no client has settled. */
+  listHeld(): HeldMessage[] {
+    return [...this.#unsettled, ...this.#waiting].sort(
+      (left, right) => left.sequence - right.sequence,
+    );
+  }
+
   /** Returns the waiting messages to a queue that is no longer polled. */
   leaveQueue(): void {
     this.#capacityListeners.length = 0;
@@ -131,13 +127,20 @@ export class Prefetcher implements FlowControl {
   }
 
   remove(reader: Reader): void {
-    if (this.#readers.delete(reader) && this.#readers.size === 0) this.#options.onUnused();
+    const competitor = this.#readers.get(reader);
+    if (!competitor) return;
+    this.#readers.delete(reader);
+    this.#competitors.remove(competitor);
+    if (this.#readers.size === 0) this.#options.onUnused();
+    // Messages may have waited for it as their exclusive consumer or their group's owner.
+    this.dispatch();
   }
 
   /** Returns the waiting messages to SQS, and any that are released later. */
   stop(error?: unknown): void {
     this.#isStopped = true;
     this.#stopWatchingBudget();
+    this.#competitors.dispatchers.delete(this.#dispatchWaiting);
     clearTimeout(this.#returnTimer);
     for (const entry of this.#waiting.splice(0)) this.#giveBack(entry);
     for (const reader of [...this.#readers.keys()]) reader.fail(error);
@@ -154,7 +157,7 @@ export class Prefetcher implements FlowControl {
     this.#heldCount += 1;
     this.#heldBytes += received.bytes.length;
     this.#budget.take(received.bytes.length);
-    this.#quietSince = Date.now();
+    this.silence.noteMessage();
     this.#offer(this.#createEntry(received, resolve));
     const verdict = await promise;
     if (verdict instanceof Error) throw verdict;
@@ -163,26 +166,7 @@ export class Prefetcher implements FlowControl {
 
   /** Delivers what the readers have credit for, and lets the client library fetch more. */
   dispatch(): void {
-    for (let index = 0; index < this.#waiting.length; ) {
-      const ready = this.#listReady();
-      if (ready.length === 0) break;
-      const entry = this.#waiting[index] as Entry;
-      const takers = ready.filter(([reader]) => wants(reader, entry.message));
-      // The message is in memory already, so a spent budget only decides whose turn it is.
-      const taker = takers.find(([, holding]) => this.#hasRoom(holding)) ?? takers[0];
-      if (!taker && !this.#isFilteredOut(entry.message)) {
-        index += 1;
-        continue;
-      }
-      this.#waiting.splice(index, 1);
-      if (!taker) entry.finish(undefined);
-      // The client library dead-letters it when it receives it again.
-      else if (isExpired(entry.message, Date.now())) this.#giveBack(entry);
-      else this.#deliver(entry, ...taker);
-    }
-    this.#trackCredit();
-    this.#scheduleReturn();
-    for (const listener of this.#capacityListeners) listener();
+    this.#competitors.dispatch();
   }
 
   getCapacity(): number {
@@ -249,18 +233,50 @@ export class Prefetcher implements FlowControl {
     this.dispatch();
   }
 
-  #deliver(entry: Entry, reader: Reader, holding: Holding): void {
-    this.#readers.delete(reader);
-    this.#readers.set(reader, holding);
-    entry.holding = holding;
-    this.#unsettledCount += 1;
-    holding.count += 1;
-    holding.bytes += entry.received.bytes.length;
-    reader.deliver(entry);
+  readonly #dispatchWaiting = (): void => {
+    let ready = this.#listReady();
+    for (let index = 0; index < this.#waiting.length && ready.length > 0; ) {
+      const entry = this.#waiting[index] as Entry;
+      const taker = this.#chooseTaker(entry.message, ready);
+      if (!taker && !this.#isFilteredOut(entry.message)) {
+        index += 1;
+        continue;
+      }
+      this.#waiting.splice(index, 1);
+      if (!taker) entry.finish(undefined);
+      // The client library dead-letters it when it receives it again.
+      else if (isExpired(entry.message, Date.now())) this.#giveBack(entry);
+      else this.#deliver(entry, taker);
+      ready = this.#listReady();
+    }
+    this.silence.noteCredit(this.#sumCredit() > 0);
+    this.#scheduleReturn();
+    for (const listener of this.#capacityListeners) listener();
+  };
+
+  #chooseTaker(message: Message, ready: readonly Competitor[]): Competitor | undefined {
+    const owner = this.#competitors.findOwner(message);
+    const takers = ready.filter((next) => (owner ? next === owner : wants(next.reader, message)));
+    // The message is in memory already, so a spent budget only decides whose turn it is.
+    return takers.find((taker) => this.#hasRoom(taker)) ?? takers[0];
+  }
+
+  #deliver(entry: Entry, taker: Competitor): void {
+    const { message } = entry;
+    const { stalls, ordersGroups, onNewGroup } = this.#options;
+    entry.isFirstOfGroup = this.#competitors.assign(taker, message);
+    if (entry.isFirstOfGroup) onNewGroup?.(message.destination);
+    if (isFifo(message.destination) || (ordersGroups && message.groupId))
+      stalls?.add(entry, taker.reader);
+    entry.holder = taker;
+    this.#unsettled.add(entry);
+    taker.count += 1;
+    taker.bytes += entry.received.bytes.length;
+    taker.reader.deliver(entry);
   }
 
   #settle(entry: Entry, outcome: Outcome): void {
-    this.#leaveHolding(entry);
+    this.#leaveHolder(entry);
     if (outcome === "accepted") entry.finish(undefined);
     else if (outcome === "released") this.#offer(entry);
     // Qpid JMS refuses a message that expired in its prefetch buffer.
@@ -276,20 +292,21 @@ export class Prefetcher implements FlowControl {
     else entry.finish(toRejectionVerdict(entry.rejection));
   }
 
-  #leaveHolding(entry: Entry): void {
-    const { holding } = entry;
-    if (!holding) return;
+  #leaveHolder(entry: Entry): void {
+    const { holder } = entry;
+    if (!holder) return;
     // No flow frame need follow, because the reader still has its credit.
-    if (!this.#hasRoom(holding)) queueMicrotask(() => this.dispatch());
-    entry.holding = undefined;
-    this.#unsettledCount -= 1;
-    holding.count -= 1;
-    holding.bytes -= entry.received.bytes.length;
+    if (!this.#hasRoom(holder)) queueMicrotask(() => this.dispatch());
+    entry.holder = undefined;
+    this.#unsettled.delete(entry);
+    this.#options.stalls?.delete(entry);
+    holder.count -= 1;
+    holder.bytes -= entry.received.bytes.length;
   }
 
   #acceptSoon(entry: Entry): void {
     const { message, finish } = entry;
-    this.#leaveHolding(entry);
+    this.#leaveHolder(entry);
     // The next message of its group may be waiting for it.
     if (isFifo(message.destination) || message.groupId) finish(undefined);
     else this.#deletes.add(() => finish(undefined));
@@ -313,57 +330,29 @@ export class Prefetcher implements FlowControl {
     this.#returnTimer = setTimeout(() => {
       this.#returnTimer = undefined;
       for (const entry of this.#waiting.splice(0))
-        if (!this.#tryReturn(entry)) this.#waiting.push(entry);
+        if (!this.#returns.tryReturn(entry, this.#findObstacle(entry.message), this.#observer))
+          this.#waiting.push(entry);
       this.#scheduleReturn();
     }, returnCheckMs);
   }
 
-  /** Returns false if the message goes on waiting here. */
-  #tryReturn(entry: Entry): boolean {
-    const { message, waitingSince } = entry;
-    const waitedMs = Date.now() - waitingSince;
-    if (waitedMs < maxUnwantedMs) return false;
-    if (this.#readers.size === 0 || this.isWanted(message)) {
-      if (waitedMs < maxWaitMs || this.#options.isTopic) return false;
-      this.#giveBack(entry);
-      return true;
-    }
-    if (this.#observer?.canPassOn(message)) {
-      void this.#observer
-        .passOn(message)
-        .then((isPassedOn) =>
-          isPassedOn ? entry.finish(undefined) : this.#postponeUnwanted(entry, maxLateReplyDelayMs),
-        );
-      return true;
-    }
-    if (this.#observer?.reroute(message)) return false;
-    this.#postponeUnwanted(entry, maxUnwantedDelayMs);
-    return true;
+  #findObstacle(message: Message): Obstacle {
+    if (this.#competitors.findOwner(message)) return "busy-owner";
+    return this.#readers.size === 0 || this.isWanted(message) ? "no-credit" : "unwanted";
   }
 
-  #postponeUnwanted(entry: Entry, maxDelayMs: number): void {
-    this.#reportIfStuck(entry.received);
-    this.#giveBack(entry, Math.min(entry.received.deliveryCount * 1_000, maxDelayMs));
+  #listReady(): Competitor[] {
+    const candidates = this.#options.hasPrivateQueue
+      ? [...this.#readers.values()]
+      : this.#competitors.list();
+    return candidates.filter((candidate) => candidate.reader.credit > 0 && !isFull(candidate));
   }
 
-  #reportIfStuck(received: SpanMqMessage): void {
-    if (this.#hasReportedStuck || received.deliveryCount < stuckReceiveCount) return;
-    this.#hasReportedStuck = true;
-    this.#options.onStuck?.(received);
-  }
-
-  #trackCredit(): void {
-    const now = Date.now();
-    if (this.#sumCredit() === 0) {
-      this.#noCreditSince ??= now;
-      return;
-    }
-    if (now - (this.#noCreditSince ?? now) > maxCreditGapMs) this.#quietSince = now;
-    this.#noCreditSince = undefined;
-  }
-
-  #listReady(): [Reader, Holding][] {
-    return [...this.#readers].filter(([{ credit }, holding]) => credit > 0 && !isFull(holding));
+  /** Its own readers get nothing while another prefetcher's reader is exclusive. */
+  #listServed(): Competitor[] {
+    const own = [...this.#readers.values()];
+    const exclusive = !this.#options.hasPrivateQueue && this.#competitors.findExclusive();
+    return exclusive && own.length > 0 ? [exclusive] : own;
   }
 
   #hasRoom(holding: Holding): boolean {
@@ -384,7 +373,7 @@ export class Prefetcher implements FlowControl {
   #hasRoomForDownload(): boolean {
     return (
       this.#hasRoom(this.#measureWaiting()) &&
-      [...this.#readers.values()].some((holding) => this.#hasRoom(holding))
+      this.#listServed().some((served) => this.#hasRoom(served))
     );
   }
 
@@ -392,12 +381,12 @@ export class Prefetcher implements FlowControl {
   #sumCredit(): number {
     const averageBytes = Math.max(1, this.#heldBytes / Math.max(1, this.#heldCount));
     let sum = 0;
-    for (const [{ credit }, holding] of this.#readers)
-      sum += Math.min(credit, maxCredit, countFitting(holding, this.#budget, averageBytes));
+    for (const served of this.#listServed())
+      sum += Math.min(
+        served.reader.credit,
+        maxCredit,
+        countFitting(served, this.#budget, averageBytes),
+      );
     return sum;
   }
-}
-
-function wants(reader: Reader, message: Message): boolean {
-  return reader.accepts(message) && !reader.hasDeclined?.(message);
 }

@@ -23,8 +23,10 @@ import type { Budget } from "../../budget.ts";
 import { Refusal } from "../../errors.ts";
 import type { RouteChecker } from "../destinations/route-warnings.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
+import { Competitors } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { canHaveFeed, Feeds, type OpenPrefetcher } from "./feeds.ts";
+import type { HeldMessage } from "./held-message.ts";
 import { Predecessors } from "./predecessors.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { ReplyRoutes } from "./reply-routes.ts";
@@ -32,6 +34,7 @@ import { waitForRouting } from "./routing.ts";
 import { Selection } from "./selection.ts";
 import { findSelectionMode, type SelectionMode } from "./selection-mode.ts";
 import { createReplyChecker } from "./stranded-replies.ts";
+import { ConsumerWarnings } from "./warnings.ts";
 
 /** Spring opens a consumer for each receive unless it caches them. The next one reuses the prefetcher. */
 const lingerMs = 2_000;
@@ -60,6 +63,7 @@ export interface PrefetcherRequest {
 interface Running extends OpenPrefetcher {
   /** The queue or durable subscription whose messages it competes for. */
   readonly subject: string;
+  readonly competitors: Competitors | undefined;
   readonly stopping: AbortController;
   lingerTimer?: NodeJS.Timeout;
 }
@@ -75,6 +79,7 @@ interface Closing {
  */
 export class Prefetchers {
   readonly feeds: Feeds;
+  readonly warnings: ConsumerWarnings;
   readonly #predecessors: Predecessors | undefined;
   readonly #context: ConnectionContext;
   readonly #client: Connection;
@@ -98,7 +103,8 @@ export class Prefetchers {
       onProblem: (problem) => context.onProblem(withoutHandlerStack(problem)),
     };
     this.#checkReplyQueue = createReplyChecker(context);
-    this.feeds = new Feeds(this.#context, counts, budget);
+    this.warnings = new ConsumerWarnings(context.onProblem);
+    this.feeds = new Feeds(this.#context, counts, budget, this.warnings.stalls);
     this.#predecessors = gatewayId === undefined ? undefined : new Predecessors(context, gatewayId);
     this.#client = client;
     this.#counts = counts;
@@ -118,6 +124,13 @@ export class Prefetchers {
     const running = this.#running.get(key) ?? this.#start(key, subject, request, isReusable);
     clearTimeout(running.lingerTimer);
     return running;
+  }
+
+  /** Lists the messages that its consumers have taken from their queues, and not yet settled. */
+  listHeld(): HeldMessage[] {
+    return [...this.#running.values(), ...this.#closingBySubject.values()].flatMap(
+      ({ prefetcher }) => prefetcher.listHeld(),
+    );
   }
 
   checkUnused(durable: DurableKey): void {
@@ -161,11 +174,25 @@ export class Prefetchers {
   }
 
   #isShareable({ destination, exclusive }: PrefetcherRequest): boolean {
+    return !includesTopic(destination) && !exclusive && !this.#hasOwnershipPolicy(destination);
+  }
+
+  #hasOwnershipPolicy(destination: Destination): boolean {
     const spec = applyOwnershipPolicy(
       { id: "", destination: toDestinationKey(destination), priority: 0 },
       this.#context.config.destinationPolicies,
     );
-    return !includesTopic(destination) && !exclusive && !spec.exclusive && !spec.ownsGroups;
+    return Boolean(spec.exclusive || spec.ownsGroups);
+  }
+
+  /** The broker chooses between consumers that have selectors, or whose queue has owners by policy. */
+  #shareCompetitors(subject: string, request: PrefetcherRequest): Competitors | undefined {
+    const { destination, selector, peerName } = request;
+    const readsWholeQueue =
+      !includesTopic(destination) && selector === undefined && !this.#findSelectionMode(request);
+    if (!readsWholeQueue || peerName || this.#hasOwnershipPolicy(destination)) return undefined;
+    const shared = this.#list(subject).find(([, { competitors }]) => competitors);
+    return shared?.[1].competitors ?? new Competitors();
   }
 
   #findSelectionMode(request: PrefetcherRequest): SelectionMode | undefined {
@@ -177,11 +204,19 @@ export class Prefetchers {
     const { destination, durable } = request;
     const isTopic = includesTopic(destination);
     const mode = this.#findSelectionMode(request);
+    const competitors = this.#shareCompetitors(subject, request);
+    const ordersGroups = request.exclusive || this.#hasOwnershipPolicy(destination);
+    const warnings = request.peerName ? undefined : this.warnings;
     const prefetcher = new Prefetcher(this.#counts, this.#budget, {
       // The members of a shared subscription compete, as the consumers of a queue do.
       isTopic: isTopic && !request.isShared,
       subscription: isTopic ? (durable ? subject : key) : "",
       policies: this.#context.config.destinationPolicies,
+      competitors,
+      hasPrivateQueue: request.exclusive,
+      ordersGroups,
+      stalls: warnings?.stalls,
+      onNewGroup: ordersGroups ? undefined : (queue) => warnings?.noteGroup(queue),
       onStuck: (received) => this.#context.onProblem(stuckMessageError(received, mode)),
       onUnused: () => {
         if (this.#running.get(key) !== running) return;
@@ -230,10 +265,11 @@ export class Prefetchers {
         await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
       else await subscribe();
+      const outranksOthers = !request.peerName && (request.exclusive || request.priority > 0);
       if (mode !== "correlation-ids")
-        await waitForRouting(context, registry, request, stopping.signal);
+        await waitForRouting(context, registry, { ...request, outranksOthers }, stopping.signal);
     });
-    const running: Running = { prefetcher, opened, subject, stopping };
+    const running: Running = { prefetcher, opened, subject, competitors, stopping };
     this.#running.set(key, running);
     opened.catch(fail);
     stopping.signal.addEventListener("abort", () =>

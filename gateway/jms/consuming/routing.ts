@@ -15,38 +15,45 @@ const peerTimeoutMs = 30_000;
 /** The routes of a busy reply queue keep changing, so they may never count as in effect. */
 const queueWaitMs = 5_000;
 
+interface RoutedConsumer {
+  readonly destination: Destination;
+  readonly selector: string | undefined;
+  /** It is exclusive, or has a higher priority than the default. */
+  readonly outranksOthers?: boolean;
+}
+
 /**
  * Waits until the broker routes to a new consumer. JMS promises a subscriber every message that is
  * published after it was created, and a virtual topic's queue stands for a subscriber. Any other
- * queue keeps its messages, so a consumer that shares it need not wait.
+ * queue keeps its messages, so a consumer that shares it waits only if it outranks others.
  */
 export async function waitForRouting(
   context: ConnectionContext,
   registry: ConsumerRegistry,
-  {
-    destination,
-    selector,
-  }: { readonly destination: Destination; readonly selector: string | undefined },
+  consumer: RoutedConsumer,
   signal: AbortSignal,
 ): Promise<void> {
+  const { destination, selector, outranksOthers } = consumer;
   registry.checkGrants();
   const isPlain = isPlainQueue(context.config, destination);
-  if (isPlain && selector === undefined) return;
+  // The exclusive consumer of a FIFO queue can stand by for any length of time.
+  const waitsForRank = outranksOthers && !isFifo(destination);
+  if (isPlain && selector === undefined && !waitsForRank) return;
   let blockedMs = 0;
   await waitUntil(
     async (elapsedMs) => {
       const blockers = await registry.listBlockers();
       if (blockers.length === 0) return true;
       if (isPlain && !isFifo(destination) && elapsedMs >= queueWaitMs) {
-        await registry.waitUntilProcessed(signal);
+        if (selector !== undefined) await registry.waitUntilProcessed(signal);
         return true;
       }
       // The wait for the queue name of a deleted subscription does not count towards a timeout.
       if (blockers.some(isNameBlocked)) blockedMs = Math.min(elapsedMs, maxNameBlockMs);
       const waitsForPeers = blockers.every(isPeerBlocker);
       if (elapsedMs - blockedMs < (waitsForPeers ? peerTimeoutMs : timeoutMs)) return false;
-      const consumer = `a consumer of ${toDestinationKey(destination)}`;
-      const text = `${consumer} is not ready, and is waiting for: ${blockers.join("; ")}`;
+      const name = `a consumer of ${toDestinationKey(destination)}`;
+      const text = `${name} is not ready, and is waiting for: ${blockers.join("; ")}`;
       const problem = new SpanMqError(text, { code: "TIMEOUT" });
       if (!waitsForPeers) throw problem;
       context.onProblem(problem);

@@ -1,6 +1,7 @@
 import { type SpanMqMessage, UnrecoverableError } from "../../../client/index.ts";
 import { RedeliveryLimitError } from "../../../client/internal.ts";
 import { resolvePolicy, type StoredPolicy } from "../../../core/policy/policy.ts";
+import type { Competitor } from "./competitors.ts";
 import type { HeldMessage, Rejection } from "./held-message.ts";
 
 /** What the client library's handler returns or throws. */
@@ -13,6 +14,8 @@ export interface Entry extends HeldMessage {
   /** See `DeliveryCount`. */
   isGuess: boolean;
   waitingSince: number;
+  /** Set from its delivery until it is settled. */
+  holder?: Competitor | undefined;
   finish(verdict: Verdict): void;
 }
 

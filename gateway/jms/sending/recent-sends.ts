@@ -18,7 +18,9 @@ export class RecentSends {
     }
   }
 
-  getRemainingMs(destination: Destination): number {
-    return Math.max(0, (this.#routedAt.get(toDestinationKey(destination)) ?? 0) - Date.now());
+  /** @param since Ignores the messages that were sent before this time. */
+  getRemainingMs(destination: Destination, since = 0): number {
+    const routedAt = this.#routedAt.get(toDestinationKey(destination)) ?? 0;
+    return routedAt - routingMs < since ? 0 : Math.max(0, routedAt - Date.now());
   }
 }

@@ -286,11 +286,10 @@ function toRequest(
   const { selector, noLocal, subscriptionName, isExclusive: exclusive, priority } = info;
   const destination = destinations.resolve(info.destination);
   const isTopic = destination.kind.endsWith("topic");
-  if (info.isRetroactive && isTopic)
-    throw unsupported("retroactive consumers", "use a durable subscription");
+  const { isRetroactive } = info;
   const subscription =
     isTopic && subscriptionName !== undefined
       ? { key: toDurableKey(connection.clientID, subscriptionName), isShared: false }
       : undefined;
-  return { destination, selector, noLocal, subscription, exclusive, priority };
+  return { destination, selector, noLocal, subscription, exclusive, priority, isRetroactive };
 }

@@ -2,6 +2,7 @@ import static jakarta.jms.Session.*;
 
 import jakarta.jms.*;
 import java.util.ArrayList;
+import java.util.List;
 import org.apache.activemq.command.ActiveMQTopic;
 
 /** Names, subscriptions and temporary destinations. */
@@ -43,6 +44,67 @@ class DestinationScenarios extends Scenario {
     expectSilence(second);
   }
 
+  void exclusiveOpenedSecond() throws Exception {
+    preferSecond("?consumer.exclusive=true", (plain, exclusive) -> {
+      exclusive.close();
+      send(queue(), "later");
+      receive(plain);
+    });
+  }
+
+  void consumerPriority() throws Exception {
+    preferSecond("?consumer.priority=9", (plain, preferred) -> {});
+  }
+
+  private interface Sequel {
+    void run(MessageConsumer plain, MessageConsumer preferred) throws Exception;
+  }
+
+  private void preferSecond(String option, Sequel sequel) throws Exception {
+    var plain = open(AUTO_ACKNOWLEDGE).createConsumer(queue());
+    var preferred = open(AUTO_ACKNOWLEDGE).createConsumer(queue(option));
+    send(queue(), "a", "b", "c", "d");
+    receive(preferred, 4);
+    expectSilence(plain);
+    sequel.run(plain, preferred);
+  }
+
+  /** Records how many messages the first consumer gets, and how many are marked as its first. */
+  void messageGroup() throws Exception {
+    var first = open(AUTO_ACKNOWLEDGE).createConsumer(queue());
+    var second = open(AUTO_ACKNOWLEDGE).createConsumer(queue());
+    var session = open(AUTO_ACKNOWLEDGE);
+    var producer = session.createProducer(queue());
+    for (var sent = 0; sent < 10; sent++) {
+      var message = session.createTextMessage("a");
+      message.setStringProperty("JMSXGroupID", "account-7");
+      producer.send(message);
+    }
+    var messages = new ArrayList<Message>();
+    for (Message next; messages.size() < 10 && (next = first.receive(ARRIVAL_MS)) != null; ) messages.add(next);
+    var firstCount = 0;
+    for (var message : messages) if (message.getBooleanProperty("JMSXGroupFirstForConsumer")) firstCount++;
+    observed.addAll(List.of(messages.size(), firstCount));
+    expectSilence(second);
+  }
+
+  void browsePrefetched() throws Exception {
+    var session = open(CLIENT_ACKNOWLEDGE);
+    for (var queue : List.of(queue(), session.createTemporaryQueue())) {
+      var consumer = session.createConsumer(queue);
+      send(queue, "a", "b");
+      for (var left = 2; left > 0; left--) consumer.receive(ARRIVAL_MS);
+      observed.addAll(browse(session, queue));
+    }
+  }
+
+  private static List<String> browse(Session session, Queue queue) throws JMSException {
+    var texts = new ArrayList<String>();
+    var messages = session.createBrowser(queue).getEnumeration();
+    while (messages.hasMoreElements()) texts.add(((TextMessage) messages.nextElement()).getText());
+    return texts.stream().sorted().toList();
+  }
+
   void retroactiveConsumer() throws Exception {
     var topic = new ActiveMQTopic(name() + "?consumer.retroactive=true");
     observed.add(attempt(() -> open(AUTO_ACKNOWLEDGE).createConsumer(topic)));
@@ -74,14 +136,10 @@ class DestinationScenarios extends Scenario {
   void browser() throws Exception {
     send(queue(), "a", "b");
     var session = open(AUTO_ACKNOWLEDGE);
-    var texts = new ArrayList<String>();
+    List<String> texts = List.of();
     // The gateway's browser misses a message that the broker has not routed yet.
-    for (var attempt = 0; attempt < 30 && texts.size() < 2; attempt++) {
-      texts.clear();
-      var messages = session.createBrowser(queue()).getEnumeration();
-      while (messages.hasMoreElements()) texts.add(((TextMessage) messages.nextElement()).getText());
-    }
-    observed.addAll(texts.stream().sorted().toList());
+    for (var attempt = 0; attempt < 30 && texts.size() < 2; attempt++) texts = browse(session, queue());
+    observed.addAll(texts);
     var consumer = session.createConsumer(queue());
     observed.add(consumer.receive(ARRIVAL_MS) != null && consumer.receive(ARRIVAL_MS) != null);
   }

@@ -21,6 +21,11 @@ export const sameResults: Record<string, unknown[]> = {
   wildcard: ["a#1", "topic://.gold"],
   composite: ["a#1", "a#1", "a#1"],
   exclusiveConsumer: ["a#1", "b#1", "c#1", "d#1", "none"],
+  exclusiveOpenedSecond: ["a#1", "b#1", "c#1", "d#1", "none", "later#1"],
+  consumerPriority: ["a#1", "b#1", "c#1", "d#1", "none"],
+  messageGroup: [10, 1, "none"],
+  retroactiveConsumer: ["ok"],
+  browsePrefetched: ["a", "b", "a", "b"],
   noLocal: ["other#1", "none"],
   durableSubscription: ["while offline#1", "JMSException", "ok", "InvalidDestinationException"],
   browser: ["a", "b", true],
@@ -57,11 +62,6 @@ export const differences: Record<string, Difference> = {
     documentedAs: "Nested maps",
     activeMq: ["ok"],
     gateway: [failure("MessageFormatException", "no nested maps")],
-  },
-  retroactiveConsumer: {
-    documentedAs: "Retroactive",
-    activeMq: ["ok"],
-    gateway: [failure("JMSException", "does not support retroactive consumers")],
   },
   version9: {
     documentedAs: "versions 10 to 12",

@@ -204,11 +204,6 @@ test.each([
   ["amqp:invalid-field", 'selector "a >"', { filter: rhea.filter.selector("a >") }],
   ["amqp:not-implemented", 'the filter "xpath"', { filter: { xpath: "//a" } }],
   ["amqp:not-implemented", "consumer.selector", { address: "orders?consumer.selector=a" }],
-  [
-    "amqp:not-implemented",
-    "consumer.retroactive",
-    { address: "topic://a?consumer.retroactive=true" },
-  ],
   ["amqp:not-implemented", "fully qualified queue names", { address: "prices::billing" }],
   ["amqp:not-found", "FIFO destinations are not created", { address: "missing.fifo" }],
   ["amqp:not-found", "another connection", { address: "temp-queue://ID:a:other:1" }],

@@ -201,7 +201,6 @@ describe("a consumer", () => {
   test.for([
     ["an invalid selector", "orders", { selector: "a >" }, "InvalidSelectorException"],
     ["an undeclared queue", "not.declared", {}, "InvalidDestinationException"],
-    ["a retroactive subscription", "topic://prices", { isRetroactive: true }, "JMSException"],
   ] as const)(
     "with %s is refused, and the connection continues",
     async ([, address, info, type]) => {
