@@ -1,6 +1,7 @@
 import type { Connection, Container, EventContext, Session } from "rhea";
 import type { Service } from "../jms/service.ts";
 import type { Peer, Protocol } from "../server/protocol.ts";
+import { shortenName } from "../shorten-name.ts";
 import { attachLink } from "./attach.ts";
 import { type Link, serveSession } from "./link.ts";
 import type { AmqpScope, LinkEnding, LinkHandler } from "./scope.ts";
@@ -38,7 +39,7 @@ function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
   let hasClientClosed = false;
   amqp.local.open.offered_capabilities = offeredCapabilities;
   const connection = service.connect(peer, {
-    clientID,
+    clientID: shortenName(clientID),
     ownsClientID: [desired].flat().includes(soleConnection),
     namesKinds: isQpidJms,
     onEnd(ending) {

@@ -73,16 +73,18 @@ export class FrameReader implements Input {
     const isValueEnd = version === "1.1" && rawLine !== "\r";
     const line = rawLine.endsWith("\r") && !isValueEnd ? rawLine.slice(0, -1) : rawLine;
     if (line === "") {
-      this.#contentLength = readInteger(this.#headers, "content-length");
+      // PHP's client repeats a message's headers in its ACK, without the body.
+      this.#contentLength =
+        this.#command === "SEND" ? readInteger(this.#headers, "content-length") : undefined;
       this.#checkBody(this.#contentLength ?? 0);
       this.#isInBody = true;
       return;
     }
     if (++this.#headerCount > maxHeaders)
       throw new Violation("too-large", `a frame can have ${maxHeaders} headers`);
-    const colon = line.indexOf(":");
-    if (colon < 1)
-      throw new Violation("malformed", `a header of ${this.#command} is not NAME:VALUE`);
+    // As in ActiveMQ, a line without a colon is a header with an empty value.
+    const colon = line.includes(":") ? line.indexOf(":") : line.length;
+    if (colon === 0) throw new Violation("malformed", `a header of ${this.#command} has no name`);
     const hasEscapes = version !== "1.0" || this.#command === "STOMP";
     const decode = hasEscapes ? unescapeHeader : String;
     const name = decode(line.slice(0, colon));

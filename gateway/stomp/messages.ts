@@ -1,13 +1,19 @@
 import { isUtf8 } from "node:buffer";
 import { omitUndefined } from "../../bridge/omit-undefined.ts";
 import { gatewayFields } from "../../client/internal.ts";
-import type { BridgeMessage, BridgeValue } from "../../core/jms-bridge/runner/message.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import type {
+  BridgeBody,
+  BridgeMessage,
+  BridgeValue,
+} from "../../core/jms-bridge/runner/message.ts";
 import type { Body, Message } from "../../core/message/message.ts";
 import { Refusal } from "../errors.ts";
 import { fromJmsMessage, toJmsMessage } from "../jms/messages.ts";
 import type { Sent } from "../jms/producer.ts";
 import type { Destinations } from "./destinations.ts";
 import { type Frame, quote, readInteger, requireHeader } from "./frames.ts";
+import { formatMapJson, mapJson, parseMapJson } from "./map-json.ts";
 
 /** These headers never become properties, and no property can pose as one of them. */
 const reservedHeaders = new Set([
@@ -36,13 +42,14 @@ export function fromSendFrame(frame: Frame, destinations: Destinations): Sent {
   const { headers } = frame;
   const destination = destinations.resolve(requireHeader(frame, "destination"));
   const replyTo = destinations.resolveReplyTo(headers.get("reply-to"));
-  const properties = [...headers]
+  const { body: content, problem } = transformBody(readBody(frame), headers.get("transformation"));
+  const properties = [...headers, ...(problem ? [["transformation-error", problem] as const] : [])]
     .filter(([name]) => !reservedHeaders.has(name) && !(replyTo && name === "reply-to"))
     .map(([name, value]) => [name, { type: "string", value }]);
   const now = Date.now();
   const priority = readInteger(headers, "priority", -maxInt, maxInt) ?? defaultPriority;
   const message: BridgeMessage = {
-    body: readBody(frame),
+    body: content,
     properties: Object.fromEntries(properties),
     timestamp: readInteger(headers, "timestamp") || now,
     expiration: readInteger(headers, "expires") ?? 0,
@@ -66,15 +73,20 @@ export function fromSendFrame(frame: Frame, destinations: Destinations): Sent {
 
 /**
  * Returns the headers and body of a MESSAGE frame. STOMP has only text and bytes, so any other JMS
- * body has the form that the SpanMQ client sees.
+ * body has the form that the SpanMQ client sees, except for a map that is wanted as `jms-map-json`.
+ *
+ * @param transformation The subscription's header, which overrides the message's.
  */
 export function toMessageFrame(
   message: Message,
   deliveryCount: number,
   destinations: Destinations,
+  transformation?: string,
 ): { headers: Map<string, string | undefined>; body: Uint8Array } {
   const jms = toJmsMessage(message);
-  const { originalDestination, body: stored } = message;
+  const { originalDestination } = message;
+  const transformed = toMapJson(jms, transformation);
+  const stored = transformed ?? message.body;
   const body = stored.type === "text" ? Buffer.from(stored.text) : stored.bytes;
   const needsLength = stored.type === "bytes" || body.includes(0);
   const headers = new Map([
@@ -92,7 +104,8 @@ export function toMessageFrame(
     ["JMSXGroupID", jms.groupId],
     ["JMSXGroupSeq", jms.groupSequence?.toString()],
     ["JMSXUserID", jms.userId],
-    ["SpanMQ_BodyType", jms.body.type === stored.type ? undefined : jms.body.type],
+    ["SpanMQ_BodyType", transformed || jms.body.type === stored.type ? undefined : jms.body.type],
+    ["transformation", transformed && mapJson],
     ["content-length", needsLength ? String(body.length) : undefined],
   ]);
   for (const [name, value] of Object.entries(jms.properties))
@@ -111,6 +124,26 @@ function readBody({ headers, body }: Frame): Body {
   // Decoding would damage anything but UTF-8.
   if (type === "text" && isUtf8(body)) return { type, text: body.toString() };
   return { type: "bytes", bytes: body };
+}
+
+/** As in ActiveMQ, bytes are not transformed, and malformed text stays text. */
+function transformBody(
+  body: Body,
+  transformation: string | undefined,
+): { body: BridgeBody; problem?: string } {
+  if (transformation !== mapJson || body.type !== "text") return { body };
+  try {
+    return { body: { type: "map", entries: parseMapJson(body.text) } };
+  } catch (error) {
+    return { body, problem: describeFailure(error) };
+  }
+}
+
+function toMapJson({ body, properties }: BridgeMessage, requested?: string): Body | undefined {
+  if (body.type !== "map") return undefined;
+  const name = requested ?? (properties.transformation && formatValue(properties.transformation));
+  const isWanted = name === mapJson || name === "jms-json";
+  return isWanted ? { type: "text", text: formatMapJson(body.entries) } : undefined;
 }
 
 function formatValue(typed: BridgeValue): string {

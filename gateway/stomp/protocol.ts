@@ -3,6 +3,7 @@ import { Refusal } from "../errors.ts";
 import type { Service } from "../jms/service.ts";
 import type { Peer, Protocol, Wire } from "../server/protocol.ts";
 import { Violation } from "../server/violation.ts";
+import { shortenName } from "../shorten-name.ts";
 import { encodeError } from "./answers.ts";
 import { Destinations } from "./destinations.ts";
 import { FrameReader } from "./frame-reader.ts";
@@ -48,7 +49,8 @@ function accept(service: Service, peer: Peer): Wire {
   }
 
   function connect(headers: Headers, agreed: Version, heartbeats: Heartbeats): void {
-    const clientID = headers.get("client-id") || undefined;
+    const ownId = headers.get("client-id") || undefined;
+    const clientID = ownId && shortenName(ownId);
     const connection = service.connect(peer, {
       clientID: clientID ?? randomUUID(),
       ownsClientID: clientID !== undefined,
@@ -71,7 +73,7 @@ function accept(service: Service, peer: Peer): Wire {
     const requestId = headers.get("request-id") ?? headers.get("receipt");
     const answer = {
       version,
-      session: connection.clientID,
+      session: ownId ?? connection.clientID,
       server: "SpanMQ",
       "heart-beat": `${heartbeats.toClient},${heartbeats.fromClient}`,
       "response-id": requestId,

@@ -207,7 +207,7 @@ export class Session {
 /** Serves a SUBSCRIBE frame with `browser:true`. An empty message with `browser:end` is the last. */
 function serveBrowser(scope: StompScope, request: SubscribeRequest): Subscriber {
   const { peer, connection, version, destinations } = scope;
-  const { id, destination, ackMode } = request;
+  const { id, destination, ackMode, transformation } = request;
   const ack = version === "1.2" && ackMode !== "auto" ? browsedAckId : undefined;
   const opening = withResolvers<void>();
   let isDelivering = false;
@@ -218,7 +218,12 @@ function serveBrowser(scope: StompScope, request: SubscribeRequest): Subscriber 
     },
     onOpen() {},
     encode(message, deliveryCount) {
-      const { headers, body } = toMessageFrame(message, deliveryCount, destinations);
+      const { headers, body } = toMessageFrame(
+        message,
+        deliveryCount,
+        destinations,
+        transformation,
+      );
       return encodeFrame(version, "MESSAGE", headers.set("subscription", id).set("ack", ack), body);
     },
     deliver: (bytes) => peer.write(bytes),

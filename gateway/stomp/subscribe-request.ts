@@ -3,6 +3,7 @@ import { type Destination, parseDestinationOptions } from "../../core/destinatio
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import { Refusal, unsupported } from "../errors.ts";
 import { type ConsumerRequest, readConsumerOptions } from "../jms/consumer-request.ts";
+import { shortenName } from "../shorten-name.ts";
 import { type Frame, type Headers, quote, readInteger, requireHeader } from "./frames.ts";
 import type { StompScope } from "./scope.ts";
 
@@ -15,6 +16,7 @@ export interface SubscribeRequest extends ConsumerRequest {
   readonly id: string | undefined;
   readonly ackMode: (typeof ackModes)[number];
   readonly prefetch: number;
+  readonly transformation: string | undefined;
 }
 
 export function readSubscribeRequest(scope: StompScope, frame: Frame): SubscribeRequest {
@@ -34,6 +36,7 @@ export function readSubscribeRequest(scope: StompScope, frame: Frame): Subscribe
     destination,
     ackMode: readAckMode(headers),
     prefetch: readPrefetch(headers, name, destination),
+    transformation: headers.get("transformation"),
     // Every STOMP header is a string, so ActiveMQ lets a selector compare strings with numbers.
     selector: selector ? `convert_string_expressions:${selector}` : undefined,
     noLocal: isSet(headers, "activemq.noLocal"),
@@ -46,7 +49,7 @@ export function readSubscribeRequest(scope: StompScope, frame: Frame): Subscribe
 export function readDurableKey({ clientID }: StompScope, headers: Headers): DurableKey | undefined {
   const name = headers.get("activemq.subscriptionName");
   if (name === undefined) return undefined;
-  if (clientID) return toDurableKey(clientID, name);
+  if (clientID) return toDurableKey(clientID, shortenName(name));
   const text = `durable subscription ${quote(name)} needs an owner: give CONNECT the header client-id`;
   throw new Refusal("invalid-argument", text);
 }

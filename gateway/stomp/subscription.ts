@@ -65,7 +65,8 @@ export class Subscription implements Subscriber, ConsumerSink {
 
   encode(message: Message, deliveryCount: number): Buffer {
     const { version, destinations, createAckId } = this.#scope;
-    const { headers, body } = toMessageFrame(message, deliveryCount, destinations);
+    const { transformation } = this.#request;
+    const { headers, body } = toMessageFrame(message, deliveryCount, destinations, transformation);
     headers.set("subscription", this.#request.id);
     if (version === "1.2") {
       this.#ackId = createAckId();

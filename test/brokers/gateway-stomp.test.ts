@@ -405,6 +405,65 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
     },
   );
 
+  test("ignores the content-length of an ACK, and accepts a header without a colon", async ({
+    expect,
+  }) => {
+    const client = await connect();
+    const subscription = await client.subscribe("/queue/lengths", { ack: "client" });
+    client.socket.write("SEND\ndestination:/queue/lengths\nurgent\ncontent-length:3\n\none\0");
+    const message = await subscription.take(1);
+    await client.ack(message, { "content-length": 400 });
+    await subscription.unsubscribe();
+    expect(message.headers.urgent).toBe("");
+    expect(await readRest("/queue/lengths", 0)).toEqual([]);
+  });
+
+  test("keeps a durable subscription with a long client id and name", async ({ expect }) => {
+    const id = { "client-id": "c".repeat(300) };
+    const name = { "activemq.subscriptionName": "n".repeat(300) };
+    const first = await connect(id);
+    await (await first.subscribe("/topic/long", name)).unsubscribe();
+    await first.send("/topic/long", "kept", persistent);
+    await first.disconnect();
+    const subscription = await (await connect(id)).subscribe("/topic/long", name);
+    expect(first.frames[0]?.headers.session).toBe(id["client-id"]);
+    expect((await subscription.take(1)).text).toBe("kept");
+  });
+
+  describe("with jms-map-json", () => {
+    const transformation = "jms-map-json";
+    const entries = [
+      '{"string":["a","é 😀"]},{"string":["b",12]},{"string":["c","1.50"]},{"string":["d",""]}',
+      '{"string":"e","int":1},{"string":"f","long":9223372036854775807},{"string":"g","float":1.1}',
+      '{"string":"h","double":"NaN"},{"string":"i","boolean":true},{"string":"j","char":"x"}',
+      '{"string":"k","byte-array":"AQI="},{"string":"l","null":""},{"string":"m","short":3}',
+    ];
+
+    test.for([
+      ["every type", transformation, `{"map":{"entry":[${entries}]}}`],
+      ["one entry", "jms-json", '{"map":{"entry":{"string":["a","b"]}}}'],
+      ["no entry", transformation, '{"map":""}'],
+    ])("converts a map with %s for %s", async ([name = "", wanted = "", body = ""], { expect }) => {
+      const client = await connect();
+      const queue = `/queue/map.${name.replace(" ", "-")}`;
+      const subscription = await client.subscribe(queue, { transformation: wanted });
+      await client.send(queue, body.replace(":", " : "), { transformation });
+      const { text, headers } = await subscription.take(1);
+      expect([text, headers.transformation]).toEqual([body, transformation]);
+      expect(headers).not.toHaveProperty("SpanMQ_BodyType");
+    });
+
+    test("leaves malformed text and bytes as they are", async ({ expect }) => {
+      const client = await connect();
+      const subscription = await client.subscribe("/queue/no-map", { transformation });
+      await client.send("/queue/no-map", "Hello", { transformation });
+      const malformed = await subscription.take(1);
+      await client.send("/queue/no-map", '{"map":{}}', { transformation, "content-length": 10 });
+      expect(malformed.headers["transformation-error"]).toBeTruthy();
+      expect([malformed.text, (await subscription.take(2)).text]).toEqual(["Hello", '{"map":{}}']);
+    });
+  });
+
   describe("differs as the manual says", () => {
     test("after a failed SEND without a receipt", async ({ expect }) => {
       const client = await connect();

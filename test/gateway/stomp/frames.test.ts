@@ -101,6 +101,15 @@ test.for([
   expect(frames[0]?.headers.get("name")).toBe(value);
 });
 
+test("reads content-length only for SEND", () => {
+  const { frames } = read(["ACK\ncontent-length:400\n\n\0BEGIN\n\n\0"], "1.2");
+  expect(frames.map(({ command }) => command)).toEqual(["ACK", "BEGIN"]);
+});
+
+test("reads a line without a colon as a header with an empty value", () => {
+  expect(read(["SEND\nname\n\n\0"], "1.2").frames[0]?.headers).toEqual(new Map([["name", ""]]));
+});
+
 test.for([
   ["a declared body", "SEND\ncontent-length:20001\n\n", "maxMessageBytes"],
   ["an unfinished body", `SEND\n\n${"x".repeat(20_001)}`, "maxMessageBytes"],
@@ -108,7 +117,7 @@ test.for([
   ["many headers", `SEND\n${"a:b\n".repeat(1_001)}`, "1000 headers"],
   ["a negative length", "SEND\ncontent-length:-1\n\n", "whole number"],
   ["a short length", "SEND\ncontent-length:1\n\né\0", "counts bytes"],
-  ["a header without a colon", "SEND\nname\n", "NAME:VALUE"],
+  ["a header without a name", "SEND\n:value\n", "has no name"],
   ["a command in lower case", "send\n", "capitals"],
   ["another protocol", "GET / HTTP/1.1\r\n", "STOMP command"],
   ["an endless command", "A".repeat(33), "STOMP command"],

@@ -121,6 +121,21 @@ describe("a receipt", () => {
     expect(counters.rejectedCount).toBe(2);
   });
 
+  test("is never written after a COMMIT that failed without one", async () => {
+    const { broker, connect } = await start();
+    const client = await connect();
+    broker.beforeCall = (action) => {
+      if (action.startsWith("SendMessage")) throw accessDenied();
+    };
+    await client.request("BEGIN", { transaction: "t" });
+    await client.send("/queue/a", "lost", { transaction: "t" });
+    client.write("COMMIT", { transaction: "t" });
+    await expect(client.disconnect()).rejects.toThrow("disconnected");
+    expect(broker.problems.map(String)).toContainEqual(
+      expect.stringContaining("COMMIT without a receipt failed"),
+    );
+  });
+
   test("reaches a client that has ended its side of the socket", async () => {
     const { connect } = await start();
     const client = await connect();
@@ -129,6 +144,18 @@ describe("a receipt", () => {
     await client.closed;
     expect(client.frames.at(-1)?.headers).toEqual({ "receipt-id": "bye" });
   });
+});
+
+test("no property can pose as a reserved header", async () => {
+  const { broker, connect } = await start();
+  const names = ["ack", "content-length", "persistent", "redelivered", "transaction", "note"];
+  broker.messageAttributes = Object.fromEntries(
+    names.map((name) => [name, { DataType: "String", StringValue: "1" }]),
+  );
+  broker.enqueue(["one"]);
+  const { headers, text } = await (await (await connect()).subscribe("/queue/a")).take(1);
+  expect(names.filter((name) => headers[name] === "1")).toEqual(["note"]);
+  expect(text).toBe("one");
 });
 
 describe("a transaction", () => {
