@@ -10,8 +10,10 @@ import {
   decodeMessageHead,
   isMessageCode,
 } from "./codec/commands.ts";
+import { chooseDialect } from "./codec/dialect.ts";
 import { decodeMap, encodeMap } from "./codec/values.ts";
 import { PeerLink, type PeerState } from "./peer/link.ts";
+import { ReusablePeer } from "./reusable-peer.ts";
 import { Channel } from "./session/channel.ts";
 import { Session, type SharedState } from "./session/session.ts";
 
@@ -37,8 +39,9 @@ export class OpenWireWire implements Wire, FrameHandler {
   readonly input: ParserInput;
   readonly #shared: SharedState & PeerState;
   readonly #peer: Peer;
-  readonly #channel: Channel;
+  readonly #reusablePeer: ReusablePeer;
   #version: number | undefined;
+  #channel: Channel;
   #hasKeepAlives = false;
   #session: Session | undefined;
   /** A network connector sends this before its login. */
@@ -49,6 +52,7 @@ export class OpenWireWire implements Wire, FrameHandler {
     this.#shared = shared;
     this.#peer = peer;
     this.#channel = new Channel(peer);
+    this.#reusablePeer = new ReusablePeer(peer);
     this.input = new ParserInput(readFrames(peer, this));
   }
 
@@ -117,7 +121,9 @@ export class OpenWireWire implements Wire, FrameHandler {
     if (this.#version !== undefined)
       throw new Violation("not-allowed", "the wire format is already agreed");
     const { limits, needsLogin } = this.#peer;
-    const requested = decodeMap(options).MaxInactivityDuration;
+    const values = decodeMap(options);
+    this.#channel = new Channel(this.#peer, chooseDialect(values));
+    const requested = values.MaxInactivityDuration;
     const requestedMs = requested && "value" in requested ? Math.trunc(Number(requested.value)) : 0;
     const inactivityMs =
       requestedMs > 0 ? Math.min(requestedMs, Math.ceil(limits.idleTimeoutMs / 2)) : 0;
@@ -166,7 +172,8 @@ export class OpenWireWire implements Wire, FrameHandler {
   }
 
   #logIn(info: CommandOf<"ConnectionInfo">): void {
-    if (this.isLoggedIn) throw new Refusal("not-allowed", "a socket can carry only one connection");
+    if (this.isLoggedIn && !this.#session?.isRemoved)
+      throw new Refusal("not-allowed", "a socket can carry only one connection at a time");
     if (!this.#peer.needsLogin) {
       this.#open(info);
       return;
@@ -181,7 +188,10 @@ export class OpenWireWire implements Wire, FrameHandler {
     try {
       if (this.#brokerInfo)
         this.#link = new PeerLink(this.#shared, this.#channel, this.#brokerInfo);
-      else this.#session = new Session(this.#shared, this.#channel, info);
+      else {
+        const channel = new Channel(this.#reusablePeer.next(), this.#channel.dialect);
+        this.#session = new Session(this.#shared, channel, info);
+      }
     } catch (error) {
       // A connector pauses by itself before it tries again.
       if (this.#brokerInfo) throw error;

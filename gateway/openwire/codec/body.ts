@@ -2,7 +2,8 @@ import { inflateSync } from "node:zlib";
 import type { BridgeBody } from "../../../core/jms-bridge/runner/message.ts";
 import { ByteReader, ByteWriter } from "./bytes.ts";
 import type { WireMessage } from "./commands.ts";
-import { decodeJavaText, encodeJavaText } from "./java-text.ts";
+import { type Dialect, javaDialect } from "./dialect.ts";
+import { decodeJavaText } from "./java-text.ts";
 import { decodeMap, decodeStream, encodeMap, encodeStream } from "./values.ts";
 
 type Content = Pick<WireMessage, "type" | "content">;
@@ -24,7 +25,10 @@ export function inflateContent(
 }
 
 /** Throws if the content is malformed. A serialized Java object stays bytes. */
-export function decodeBody({ type, content = noBytes }: Content): BridgeBody {
+export function decodeBody(
+  { type, content = noBytes }: Content,
+  dialect = javaDialect,
+): BridgeBody {
   switch (type) {
     case "TextMessage":
       return decodeText(content);
@@ -33,9 +37,9 @@ export function decodeBody({ type, content = noBytes }: Content): BridgeBody {
     case "ObjectMessage":
       return { type: "object", bytes: new Uint8Array(content) };
     case "MapMessage":
-      return { type: "map", entries: decodeMap(content) };
+      return { type: "map", entries: decodeMap(content, dialect) };
     case "StreamMessage":
-      return { type: "stream", values: decodeStream(content) };
+      return { type: "stream", values: decodeStream(content, dialect) };
     default:
       return content.length === 0
         ? { type: "empty" }
@@ -43,10 +47,10 @@ export function decodeBody({ type, content = noBytes }: Content): BridgeBody {
   }
 }
 
-export function encodeBody(body: BridgeBody): Content {
+export function encodeBody(body: BridgeBody, dialect = javaDialect): Content {
   switch (body.type) {
     case "text":
-      return { type: "TextMessage", content: encodeText(body.text) };
+      return { type: "TextMessage", content: encodeText(body.text, dialect) };
     case "bytes":
       return { type: "BytesMessage", content: toBuffer(body.bytes) };
     case "object":
@@ -56,9 +60,9 @@ export function encodeBody(body: BridgeBody): Content {
         content: body.bytes.length > 0 ? toBuffer(body.bytes) : undefined,
       };
     case "map":
-      return { type: "MapMessage", content: encodeMap(body.entries) };
+      return { type: "MapMessage", content: encodeMap(body.entries, dialect) };
     case "stream":
-      return { type: "StreamMessage", content: encodeStream(body.values) };
+      return { type: "StreamMessage", content: encodeStream(body.values, dialect) };
     case "empty":
       return { type: "Message", content: undefined };
   }
@@ -81,9 +85,9 @@ function decodeText(content: Buffer): BridgeBody {
   return { type: "text", text: decodeJavaText(reader.readBytes(length)) };
 }
 
-function encodeText(text: string): Buffer {
+function encodeText(text: string, dialect: Dialect): Buffer {
   const writer = new ByteWriter();
-  writer.writeSized(encodeJavaText(text), 4);
+  writer.writeSized(dialect.encodeText(text), 4);
   return writer.finish();
 }
 

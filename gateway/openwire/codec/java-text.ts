@@ -11,16 +11,18 @@ export function decodeJavaText(bytes: Buffer): string {
 
   function readContinuation(): number {
     const byte = bytes[index++] ?? 0;
-    if (byte >> 6 !== 0b10) throw new Error("a string is not valid UTF-8");
+    if (byte >> 6 !== 0b10) throw notUtf8Error();
     return byte & 0x3f;
   }
 
   while (index < bytes.length) {
     let unit = bytes[index++] ?? 0;
+    // Two bytes of GBK can start like this, and would pass for one ASCII character.
+    if (unit === 0xc1 || (unit === 0xc0 && bytes[index] !== 0x80)) throw notUtf8Error();
     if (unit >> 5 === 0b110) unit = ((unit & 0x1f) << 6) | readContinuation();
     else if (unit >> 4 === 0b1110)
       unit = ((unit & 0x0f) << 12) | (readContinuation() << 6) | readContinuation();
-    else if (unit >= 0x80) throw new Error("a string is not valid UTF-8");
+    else if (unit >= 0x80) throw notUtf8Error();
     length = units.writeUInt16LE(unit, length);
   }
   return units.toString("utf16le", 0, length);
@@ -44,4 +46,8 @@ export function encodeJavaText(text: string): Buffer {
     bytes[length++] = 0x80 | (unit & 0x3f);
   }
   return bytes.subarray(0, length);
+}
+
+function notUtf8Error(): Error {
+  return new Error("a string is not valid UTF-8: convert it, or send it in a BytesMessage");
 }

@@ -2,7 +2,8 @@
 
 import type { BridgeValue } from "../../../core/jms-bridge/runner/message.ts";
 import { ByteReader, ByteWriter, maxStringBytes } from "./bytes.ts";
-import { decodeJavaText, encodeJavaText } from "./java-text.ts";
+import { type Dialect, javaDialect } from "./dialect.ts";
+import { decodeJavaText } from "./java-text.ts";
 
 export type Values = Readonly<Record<string, BridgeValue>>;
 
@@ -27,41 +28,40 @@ const codes = {
 } as const;
 const integerSizes = { byte: 1, short: 2, int: 4 } as const;
 
-export function decodeMap(bytes: Buffer | undefined): Values {
+export function decodeMap(bytes: Buffer | undefined, dialect = javaDialect): Values {
   if (!bytes?.length) return {};
   const reader = new ByteReader(bytes);
   const count = reader.readInteger(4);
   checkCount(count);
   const entries: [string, BridgeValue][] = [];
   while (entries.length < count) {
-    const name = reader.readString();
-    entries.push([name, readValue(reader, name)]);
+    const name = dialect.fromHeader(reader.readString());
+    entries.push([name, readValue(reader, name, dialect)]);
   }
   return Object.fromEntries(entries);
 }
 
-/** The Java client writes a map's strings as modified UTF-8, but reads its values as standard UTF-8. */
-export function encodeMap(values: Values): Buffer {
+export function encodeMap(values: Values, dialect = javaDialect): Buffer {
   const writer = new ByteWriter();
   const entries = Object.entries(values);
   writer.writeInteger(entries.length, 4);
   for (const [name, value] of entries) {
-    writer.writeString(name);
-    writeValue(writer, value, (text) => Buffer.from(text));
+    writer.writeString(dialect.toHeader(name));
+    writeValue(writer, value, dialect.encodeMapText, dialect);
   }
   return writer.finish();
 }
 
-export function decodeStream(bytes: Buffer): BridgeValue[] {
+export function decodeStream(bytes: Buffer, dialect = javaDialect): BridgeValue[] {
   const reader = new ByteReader(bytes);
   const values: BridgeValue[] = [];
-  while (!reader.isAtEnd) checkCount(values.push(readValue(reader, values.length)));
+  while (!reader.isAtEnd) checkCount(values.push(readValue(reader, values.length, dialect)));
   return values;
 }
 
-export function encodeStream(values: readonly BridgeValue[]): Buffer {
+export function encodeStream(values: readonly BridgeValue[], dialect: Dialect): Buffer {
   const writer = new ByteWriter();
-  for (const value of values) writeValue(writer, value, encodeJavaText);
+  for (const value of values) writeValue(writer, value, dialect.encodeText, dialect);
   return writer.finish();
 }
 
@@ -70,7 +70,7 @@ function checkCount(count: number): void {
 }
 
 /** @param key The value's name or position, for an error. */
-function readValue(reader: ByteReader, key: string | number): BridgeValue {
+function readValue(reader: ByteReader, key: string | number, dialect: Dialect): BridgeValue {
   const code = reader.readInteger(1);
   switch (code) {
     case codes.null:
@@ -79,8 +79,10 @@ function readValue(reader: ByteReader, key: string | number): BridgeValue {
       return { type: "boolean", value: reader.readBoolean() };
     case codes.byte:
       return { type: "byte", value: reader.readInteger(1) };
-    case codes.char:
-      return { type: "char", value: String.fromCharCode(reader.readInteger(2)) };
+    case codes.char: {
+      const unit = reader.readBytes(dialect.charBytes).readUIntBE(0, dialect.charBytes);
+      return { type: "char", value: String.fromCharCode(unit) };
+    }
     case codes.short:
       return { type: "short", value: reader.readInteger(2) };
     case codes.int:
@@ -111,6 +113,7 @@ function writeValue(
   writer: ByteWriter,
   typed: BridgeValue,
   encodeText: (text: string) => Buffer,
+  dialect: Dialect,
 ): void {
   if (typed.type === "string") {
     const bytes = encodeText(typed.value);
@@ -119,23 +122,27 @@ function writeValue(
     writer.writeSized(bytes, isLong ? 4 : 2);
     return;
   }
-  // An AMQP char can be any code point, but a Java char has 16 bits.
-  if (typed.type === "char" && typed.value.length !== 1) {
-    writeValue(writer, { ...typed, type: "string" }, encodeText);
+  if (typed.type === "char" && !fitsChar(typed.value, dialect)) {
+    writeValue(writer, { ...typed, type: "string" }, encodeText, dialect);
     return;
   }
   writer.writeInteger(codes[typed.type], 1);
   if (typed.type === "bytes") writer.writeSized(typed.value, 4);
-  else writer.writeBytes(encodeFixedSize(typed));
+  else writer.writeBytes(encodeFixedSize(typed, dialect));
 }
 
-function encodeFixedSize(typed: BridgeValue): Buffer {
+/** An AMQP char can be any code point. */
+function fitsChar(text: string, { charBytes }: Dialect): boolean {
+  return text.length === 1 && text.charCodeAt(0) < 256 ** charBytes;
+}
+
+function encodeFixedSize(typed: BridgeValue, { charBytes }: Dialect): Buffer {
   const bytes = Buffer.allocUnsafe(8);
   switch (typed.type) {
     case "boolean":
       return bytes.subarray(0, bytes.writeInt8(Number(typed.value)));
     case "char":
-      return bytes.subarray(0, bytes.writeUInt16BE(typed.value.charCodeAt(0)));
+      return bytes.subarray(0, bytes.writeUIntBE(typed.value.charCodeAt(0), 0, charBytes));
     case "byte":
     case "short":
     case "int":

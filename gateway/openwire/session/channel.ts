@@ -2,6 +2,7 @@ import { type Reason, toRefusal } from "../../errors.ts";
 import type { Peer } from "../../server/protocol.ts";
 import { ThrottledLogin } from "../../server/violation.ts";
 import { type Command, type CommandHead, encodeCommand } from "../codec/commands.ts";
+import { type Dialect, javaDialect } from "../codec/dialect.ts";
 import type { Draft } from "../codec/fields.ts";
 
 /** A `failover:` client reconnects without a pause if its last attempt reached a listener. */
@@ -24,9 +25,11 @@ const maxErrorLength = 2_000;
 /** Writes commands and answers to one client. */
 export class Channel {
   readonly peer: Peer;
+  readonly dialect: Dialect;
 
-  constructor(peer: Peer) {
+  constructor(peer: Peer, dialect = javaDialect) {
     this.peer = peer;
+    this.dialect = dialect;
   }
 
   write(command: Draft<Command>): void {
@@ -44,13 +47,13 @@ export class Channel {
       this.write({
         type: "ExceptionResponse",
         correlationId: commandId,
-        exception: toException(error),
+        exception: toException(error, this.dialect),
       });
   }
 
   /** Calls the client's ExceptionListener. */
   report(error: unknown): void {
-    this.write({ type: "ConnectionError", exception: toException(error) });
+    this.write({ type: "ConnectionError", exception: toException(error, this.dialect) });
   }
 
   /** Handles no further command, and closes the connection after a pause. */
@@ -62,11 +65,11 @@ export class Channel {
   }
 }
 
-function toException(error: unknown): { className: string; message: string } {
+function toException(error: unknown, dialect: Dialect): { className: string; message: string } {
   const { reason, message } = toRefusal(error);
   const className = error instanceof ThrottledLogin ? undefined : exceptionClasses[reason];
   return {
     className: className ?? "javax.jms.JMSException",
-    message: message.slice(0, maxErrorLength),
+    message: dialect.toHeader(message.slice(0, maxErrorLength)),
   };
 }

@@ -6,6 +6,7 @@ import type { ConsumerRequest } from "../../jms/consumer-request.ts";
 import type { HeldMessage, Outcome } from "../../jms/consuming/held-message.ts";
 import type { Ending } from "../../jms/scope.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
+import { isSuppressedDuplicate } from "../codec/dialect.ts";
 import { AckWatch } from "./ack-watch.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { readRejection } from "./rejection.ts";
@@ -54,7 +55,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#refuse = refuse;
     this.#prefetchSize = info.prefetchSize;
     this.#watch = new AckWatch(session.connection, info, () => this.#stopHolding());
-    this.#dispatcher = new Dispatcher(info, session.destinations);
+    this.#dispatcher = new Dispatcher(info, session);
     this.#consumer = session.connection.consume(toRequest(session, info), this);
   }
 
@@ -72,8 +73,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#session.channel.confirm(this.#info);
   }
 
-  encode(message: Message, deliveryCount: number): Buffer {
-    return this.#dispatcher.encode(message, deliveryCount);
+  encode(message: Message, deliveryCount: number, isFirstOfGroup?: boolean): Buffer {
+    return this.#dispatcher.encode(message, deliveryCount, isFirstOfGroup);
   }
 
   deliver(frame: Buffer, held: HeldMessage): void {
@@ -204,7 +205,9 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   #apply(ack: MessageAck, dispatched: Dispatched): void {
     const { ackType, transactionId } = ack;
-    if (ackType === ackTypes.poison || ackType === ackTypes.expired) this.#reject(ack, dispatched);
+    if (isSuppressedDuplicate(ack)) this.#settle(dispatched, "failed");
+    else if (ackType === ackTypes.poison || ackType === ackTypes.expired)
+      this.#reject(ack, dispatched);
     else if (ackType !== ackTypes.standard && ackType !== ackTypes.individual)
       throw unsupported(`acknowledgement type ${ackType}`, "only a broker sends it");
     else {

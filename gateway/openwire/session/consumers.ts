@@ -106,11 +106,12 @@ function holdsNothing(): boolean {
 }
 
 function watchTemporaries(
-  { channel, destinations }: SessionScope,
+  session: SessionScope,
   info: ConsumerInfo,
   write: (frame: Buffer) => void,
 ): Receiver {
-  const dispatcher = new Dispatcher(info, destinations);
+  const { channel, destinations } = session;
+  const dispatcher = new Dispatcher(info, session);
   const end = destinations.watch((temporary, exists) =>
     write(dispatcher.encodeAdvisory(temporary, exists)),
   );
@@ -120,11 +121,12 @@ function watchTemporaries(
 
 /** The sample is limited, so only the socket limits how fast the client gets it. */
 function browse(
-  { connection, channel, destinations }: SessionScope,
+  session: SessionScope,
   info: ConsumerInfo,
   refuse: (error: unknown) => void,
 ): Receiver {
-  const dispatcher = new Dispatcher(info, destinations);
+  const { connection, channel, destinations } = session;
+  const dispatcher = new Dispatcher(info, session);
   const browser = connection.browse(
     { destination: destinations.resolve(info.destination), selector: info.selector },
     {

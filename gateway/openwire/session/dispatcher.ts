@@ -7,58 +7,62 @@ import {
   type MessageId,
   type WireDestination,
 } from "../codec/commands.ts";
-import type { Destinations } from "./destinations.ts";
+import { type ProducerNumbers, toNumbers, toProducerNumbers } from "./message-ids.ts";
 import { toWireMessage } from "./messages.ts";
+import type { SessionScope } from "./scope.ts";
 
 /**
- * A closing consumer names the last number that its application saw, which can be from an earlier
- * connection or gateway. Starting from the time keeps such a number below the new ones.
+ * A client can name a number from an earlier connection or gateway, when it acknowledges a message
+ * or closes a consumer. The numbers follow the clock, which keeps such a number below the new ones.
  */
-let lastBrokerSequence = Date.now() * 1_000;
+let lastBrokerSequence = 0;
+
+type DispatcherScope = Pick<SessionScope, "channel" | "destinations" | "isFaultTolerant">;
 
 /**
- * Encodes what one consumer receives. Each dispatch gets an id of its own, with the JMSMessageID as
- * its text. A `failover:` client dead-letters a message whose numbers it has seen before, and that
- * must not happen to a redriven or replayed message.
+ * Encodes what one consumer receives. Each dispatch has a broker sequence number of its own.
+ *
+ * A `failover:` client refuses a message whose producer numbers it has seen. The Java client shows
+ * the id's text, so it can get new numbers each time. Any other client gets those of the message.
  */
 export class Dispatcher {
   readonly #consumer: Pick<CommandOf<"ConsumerInfo">, "consumerId" | "destination">;
-  readonly #destinations: Destinations;
-  readonly #producerId = {
-    type: "ProducerId",
-    connectionId: `ID:${randomUUID()}`,
-    sessionId: 1,
-    value: 1,
-  } as const;
-  #lastId: Omit<MessageId, "text"> = {
-    type: "MessageId",
-    producerId: this.#producerId,
-    producerSequence: 0,
-    brokerSequence: 0,
-  };
+  readonly #scope: DispatcherScope;
+  readonly #usesOwnNumbers: boolean;
+  readonly #ownId = `ID:${randomUUID()}`;
+  #ownCount = 0;
+  #firstSequence = Number.POSITIVE_INFINITY;
+  #lastSequence = 0;
 
-  constructor({ consumerId, destination }: CommandOf<"ConsumerInfo">, destinations: Destinations) {
+  constructor({ consumerId, destination }: CommandOf<"ConsumerInfo">, scope: DispatcherScope) {
     this.#consumer = { consumerId, destination };
-    this.#destinations = destinations;
+    this.#scope = scope;
+    this.#usesOwnNumbers = scope.isFaultTolerant && scope.channel.dialect.showsIdText;
   }
 
   /** The number of the message that was encoded last. */
   get lastSequence(): number {
-    return this.#lastId.brokerSequence;
+    return this.#lastSequence;
   }
 
   /** Returns the number in an id, unless the id is from before a reconnection. */
   readSequence(id: MessageId | undefined): number | undefined {
-    return id?.producerId?.connectionId === this.#producerId.connectionId
-      ? id.brokerSequence
-      : undefined;
+    if (!id || (this.#usesOwnNumbers && id.producerId?.connectionId !== this.#ownId))
+      return undefined;
+    const sequence = id.brokerSequence;
+    return sequence >= this.#firstSequence && sequence <= this.#lastSequence ? sequence : undefined;
   }
 
-  encode(source: Message, deliveryCount: number): Buffer {
+  encode(source: Message, deliveryCount: number, isFirstOfGroup = false): Buffer {
+    const { channel, destinations, isFaultTolerant } = this.#scope;
+    const numbers = this.#usesOwnNumbers
+      ? this.#nextOwnNumbers()
+      : toProducerNumbers(source, isFaultTolerant, channel.dialect);
     const redeliveryCount = deliveryCount - 1;
     const message = {
-      ...toWireMessage(source, this.#nextId(), this.#destinations),
+      ...toWireMessage(source, this.#nextId(numbers), destinations, channel.dialect),
       redeliveryCount,
+      isGroupFirstForConsumer: isFirstOfGroup,
     };
     return encodeCommand({ type: "MessageDispatch", ...this.#consumer, message, redeliveryCount });
   }
@@ -73,17 +77,22 @@ export class Dispatcher {
     const topic = temporary.type === "temp-queue" ? "TempQueue" : "TempTopic";
     const message = {
       type: "Message",
-      messageId: this.#nextId(),
+      messageId: this.#nextId(this.#nextOwnNumbers()),
       destination: { type: "topic", name: `ActiveMQ.Advisory.${topic}` },
       data: { type: "DestinationInfo", destination: temporary, operation },
     } as const;
     return encodeCommand({ type: "MessageDispatch", ...this.#consumer, message });
   }
 
-  #nextId(): Omit<MessageId, "text"> {
-    lastBrokerSequence += 1;
-    const producerSequence = this.#lastId.producerSequence + 1;
-    this.#lastId = { ...this.#lastId, producerSequence, brokerSequence: lastBrokerSequence };
-    return this.#lastId;
+  #nextOwnNumbers(): ProducerNumbers {
+    this.#ownCount += 1;
+    return toNumbers(this.#ownId, 1, 1, this.#ownCount);
+  }
+
+  #nextId(numbers: ProducerNumbers): Omit<MessageId, "text"> {
+    lastBrokerSequence = Math.max(lastBrokerSequence + 1, Date.now() * 1_000);
+    this.#firstSequence = Math.min(this.#firstSequence, lastBrokerSequence);
+    this.#lastSequence = lastBrokerSequence;
+    return { type: "MessageId", ...numbers, brokerSequence: lastBrokerSequence };
   }
 }

@@ -9,9 +9,11 @@ import { Refusal, unsupported } from "../../errors.ts";
 import { fromJmsMessage, toJmsMessage } from "../../jms/messages.ts";
 import { decodeBody, encodeBody } from "../codec/body.ts";
 import type { MessageId, WireMessage } from "../codec/commands.ts";
+import { type Dialect, javaDialect } from "../codec/dialect.ts";
 import type { Draft } from "../codec/fields.ts";
 import { decodeMap, encodeMap } from "../codec/values.ts";
 import type { Destinations } from "./destinations.ts";
+import { fromShownId } from "./message-ids.ts";
 
 /**
  * A TextMessage whose text is null is stored as an empty message with these `annotations` in its
@@ -28,13 +30,14 @@ export function fromWireMessage(
   message: WireMessage,
   replyTo: string | undefined,
   extra: { readonly deduplicationId?: string },
+  dialect = javaDialect,
 ): Converted {
   if (message.type === "BlobMessage")
     throw unsupported(
       "blob messages",
       'send a BytesMessage, and set "largeMessages" on the broker',
     );
-  const source = toJmsForm(message, replyTo);
+  const source = toJmsForm(message, replyTo, dialect);
   const converted = fromJmsMessage(source, extra);
   const isNullText = message.type === "TextMessage" && source.body.type === "empty";
   return isNullText ? markNullText(converted) : converted;
@@ -44,27 +47,30 @@ export function toWireMessage(
   message: Message,
   dispatchId: Omit<MessageId, "text">,
   destinations: Destinations,
+  dialect = javaDialect,
 ): Draft<WireMessage> {
   const source = toJmsMessage(message);
   const { id, body, replyTo } = source;
-  const { type, content } = encodeBody(body);
+  const { type, content } = encodeBody(body, dialect);
+  const idText = id.startsWith("ID:") ? id : foreignIdPrefix + id;
+  const toHeader = (text: string | undefined) => text && dialect.toHeader(text);
   const isNullText = body.type === "empty" && message.amqpDetails?.includes(nullTextAnnotations);
   return {
     type: isNullText ? "TextMessage" : type,
     content,
-    messageId: { ...dispatchId, text: id.startsWith("ID:") ? id : foreignIdPrefix + id },
+    messageId: { ...dispatchId, text: dialect.showsIdText ? idText : undefined },
     producerId: dispatchId.producerId,
     destination: destinations.toWire(message.destination),
     originalDestination:
       message.originalDestination && destinations.toWire(message.originalDestination),
     replyTo: replyTo === undefined ? undefined : destinations.fromReplyAddress(replyTo),
-    properties: encodeMap(source.properties),
-    correlationId: source.correlationId,
-    jmsType: source.type,
-    groupId: source.groupId,
+    properties: encodeMap(source.properties, dialect),
+    correlationId: toHeader(source.correlationId),
+    jmsType: toHeader(source.type),
+    groupId: toHeader(source.groupId),
     // AMQP's is unsigned.
     groupSequence: (source.groupSequence ?? 0) | 0,
-    userId: source.userId,
+    userId: toHeader(source.userId),
     isPersistent: source.deliveryMode === "PERSISTENT",
     priority: source.priority,
     timestamp: source.timestamp,
@@ -84,13 +90,18 @@ export function toMessageError(cause: unknown): Refusal {
   );
 }
 
-function toJmsForm(message: WireMessage, replyTo: string | undefined): BridgeMessage {
-  const { messageId } = message;
+function toJmsForm(
+  message: WireMessage,
+  replyTo: string | undefined,
+  dialect: Dialect,
+): BridgeMessage {
+  const { messageId, correlationId } = message;
+  const fromHeader = (text: string | undefined) => text && dialect.fromHeader(text);
   try {
     return {
       id: messageId.text ?? formatProducerKey(messageId),
-      body: decodeBody(message),
-      properties: decodeMap(message.properties),
+      body: decodeBody(message, dialect),
+      properties: decodeMap(message.properties, dialect),
       // A producer can turn timestamps off.
       timestamp: message.timestamp > 0 ? message.timestamp : Date.now(),
       // A time to live of Long.MAX_VALUE stands for "never".
@@ -99,11 +110,11 @@ function toJmsForm(message: WireMessage, replyTo: string | undefined): BridgeMes
       deliveryMode: message.isPersistent ? "PERSISTENT" : "NON_PERSISTENT",
       ...omitUndefined({
         replyTo,
-        correlationId: message.correlationId,
-        type: message.jmsType,
-        groupId: message.groupId,
+        correlationId: correlationId && fromShownId(dialect.fromHeader(correlationId)),
+        type: fromHeader(message.jmsType),
+        groupId: fromHeader(message.groupId),
         groupSequence: message.groupSequence || undefined,
-        userId: message.userId,
+        userId: fromHeader(message.userId),
       }),
     };
   } catch (error) {

@@ -118,7 +118,7 @@ export class Producers {
   }
 
   #decode(message: WireMessage): Sent {
-    const { connection, destinations, isFaultTolerant } = this.#session;
+    const { connection, channel, destinations, isFaultTolerant } = this.#session;
     if (!message.destination) throw new Refusal("not-found", "the message names no destination");
     const destination = destinations.resolve(message.destination);
     const replyTo = message.replyTo && destinations.toReplyAddress(message.replyTo);
@@ -127,7 +127,7 @@ export class Producers {
       isFaultTolerant && canDeduplicate(connection.broker, destination)
         ? { deduplicationId: hash(formatProducerKey(message.messageId)) }
         : {};
-    return { destination, ...fromWireMessage(message, replyTo, extra) };
+    return { destination, ...fromWireMessage(message, replyTo, extra, channel.dialect) };
   }
 }
 

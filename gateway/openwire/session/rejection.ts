@@ -3,6 +3,8 @@ import { ackTypes, type CommandOf } from "../codec/commands.ts";
 
 /** The Java client lists every setting of its policy, which would leave no room for the exception. */
 const policySettings = /(?<=RedeliveryPolicy) \{[^}]{0,1000}\}/;
+/** The clients for Java, .NET and C++ each have their own words. */
+const redeliveryLimit = /exceed(s|ed) redelivery ?policy( max redelivery)? limit/i;
 
 /** Reads why a client has given a message up. */
 export function readRejection({ ackType, poisonCause }: CommandOf<"MessageAck">): Rejection {
@@ -11,7 +13,7 @@ export function readRejection({ ackType, poisonCause }: CommandOf<"MessageAck">)
   if (!poisonCause?.message) return { message: "the consumer rejected the message" };
   const { className: name, message: text } = poisonCause;
   const message = text.slice(0, 2_000).replace(policySettings, "");
-  if (!/exceeds redelivery ?policy limit/i.test(message)) return { name, message };
+  if (!redeliveryLimit.test(message)) return { name, message };
   const isUnseen = /^(listener )?dispatch/i.test(message);
   return { name, message, limit: isUnseen ? "on-arrival" : "after-failure" };
 }

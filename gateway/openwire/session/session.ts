@@ -4,10 +4,12 @@ import { limitExceeded, type Reason, Refusal, toRefusal, unsupported } from "../
 import type { ClientConnection } from "../../jms/connection.ts";
 import type { Ending } from "../../jms/scope.ts";
 import type { Service } from "../../jms/service.ts";
+import { shortenName } from "../../shorten-name.ts";
 import type { Command, CommandHead, CommandOf } from "../codec/commands.ts";
 import type { Channel } from "./channel.ts";
 import { Consumers } from "./consumers.ts";
 import { Destinations } from "./destinations.ts";
+import { unwrapSelectedIds } from "./message-ids.ts";
 import { Producers } from "./producers.ts";
 import type { SessionScope } from "./scope.ts";
 import { keepTemporariesMs, type TemporaryNames } from "./temporary-names.ts";
@@ -34,6 +36,8 @@ export class Session implements SessionScope {
   readonly destinations: Destinations;
   readonly transactions: LocalTransactions;
   readonly producers: Producers;
+  /** The client has closed the connection, so its socket can carry another. */
+  isRemoved = false;
   readonly #consumers: Consumers;
   readonly #jmsSessionIds = new Set<number>();
   #isRestoring: boolean;
@@ -46,7 +50,7 @@ export class Session implements SessionScope {
     const predecessor = sessions.get(id);
     if (predecessor) predecessor.#yieldTo(channel);
     this.connection = service.connect(channel.peer, {
-      clientID: info.clientId || id,
+      clientID: shortenName(info.clientId || id),
       ownsClientID: true,
       namesKinds: true,
       keepTemporariesMs: info.isFaultTolerant ? keepTemporariesMs : 0,
@@ -109,7 +113,7 @@ export class Session implements SessionScope {
         this.producers.send(command, frameBytes);
         break;
       case "ConsumerInfo":
-        this.#consumers.add(command);
+        this.#consumers.add(this.#translate(command));
         break;
       case "DestinationInfo":
         this.#changeDestination(command);
@@ -156,6 +160,16 @@ export class Session implements SessionScope {
     }
   }
 
+  /** Converts the client's selector and subscription name to SpanMQ's. */
+  #translate(info: CommandOf<"ConsumerInfo">): CommandOf<"ConsumerInfo"> {
+    const { selector, subscriptionName } = info;
+    return {
+      ...info,
+      selector: selector && unwrapSelectedIds(this.channel.dialect.fromHeader(selector)),
+      subscriptionName: subscriptionName && shortenName(subscriptionName),
+    };
+  }
+
   /** @param work Resolves with false if its result is unknown, so that there can be no answer. */
   #answerAfter(command: CommandHead, work: Promise<boolean>): void {
     work.then(
@@ -176,7 +190,8 @@ export class Session implements SessionScope {
   async #unsubscribe({
     subscriptionName = "",
   }: CommandOf<"RemoveSubscriptionInfo">): Promise<boolean> {
-    await this.connection.unsubscribe(toDurableKey(this.connection.clientID, subscriptionName));
+    const key = toDurableKey(this.connection.clientID, shortenName(subscriptionName));
+    await this.connection.unsubscribe(key);
     return true;
   }
 
@@ -212,6 +227,7 @@ export class Session implements SessionScope {
     if (this.connection.hasEnded()) return false;
     this.destinations.deleteAll();
     this.connection.end("closed");
+    this.isRemoved = true;
     return true;
   }
 

@@ -81,7 +81,7 @@ describe("an acknowledgement", () => {
   test("from before a reconnection deletes nothing", async () => {
     const { client, consumer, messages, counters } = await startWithMessages(1);
     const stale = structuredClone(messages);
-    Object.assign(stale[0]?.message.messageId.producerId ?? {}, { connectionId: "ID:earlier" });
+    Object.assign(stale[0]?.message.messageId ?? {}, { brokerSequence: 1 });
     consumer.ack(stale);
     await client.sync();
     expect([counters.acknowledgedCount, client.errors]).toEqual([0, []]);
@@ -109,7 +109,7 @@ describe("unacknowledged messages", () => {
   test("return with new numbers and the same id after a lost connection", async () => {
     const { client, connect, messages } = await startWithMessages(1);
     client.crash();
-    const again = await (await (await connect()).consume("orders")).next();
+    const again = await (await (await connect({ isFaultTolerant: true })).consume("orders")).next();
     expect(again).toMatchObject({ id: "ID:AMQP_NO_PREFIX:m0", deliveryCount: 2 });
     expect(again.message.messageId.producerId).not.toEqual(
       messages[0]?.message.messageId.producerId,
@@ -165,13 +165,13 @@ describe("a transaction", () => {
   );
 
   test.for([
-    ["from before a reconnection", "ID:earlier", 3],
+    ["from before a reconnection", 1, 3],
     ["that the gateway refuses", undefined, 2],
-  ] as const)("cannot commit with an acknowledgement %s", async ([, connectionId, count]) => {
+  ] as const)("cannot commit with an acknowledgement %s", async ([, brokerSequence, count]) => {
     const { broker, client, consumer, messages } = await startWithMessages(3);
     const acknowledged = structuredClone(messages).filter((_, index) => index !== 1 || count === 3);
-    for (const { message } of connectionId ? acknowledged : [])
-      Object.assign(message.messageId.producerId ?? {}, { connectionId });
+    for (const { message } of brokerSequence ? acknowledged : [])
+      Object.assign(message.messageId, { brokerSequence });
     const transactionId = client.begin();
     await client.send("out", "a", { transactionId });
     consumer.ack(acknowledged, "standard", transactionId);

@@ -1,0 +1,65 @@
+// An OpenWire message id is `connection:session:producer:sequence`. The .NET and C++ clients show
+// nothing else, so any other id is wrapped in that form, and unwrapped when the client uses it.
+
+import { sha256 } from "../../../aws/crypto/keys.ts";
+import type { Message } from "../../../core/message/message.ts";
+import type { MessageId } from "../codec/commands.ts";
+import type { Dialect } from "../codec/dialect.ts";
+
+export type ProducerNumbers = Pick<MessageId, "producerId" | "producerSequence">;
+
+/** A client's duplicate check takes time or memory in proportion to the sequence number. */
+const number = String.raw`(0|[1-9]\d{0,9})`;
+const openWireId = new RegExp(`^(.+):${number}:${number}:${number}$`);
+const wrapPrefix = "ID:SpanMQ:";
+const wrappedId = new RegExp(String.raw`^${wrapPrefix}(.*):\d+:1:1$`, "s");
+
+const literal = "'(?:[^']|'')*'";
+const idComparison = String.raw`\bJMS(?:Message|Correlation)ID\s*(?:=|<>|(?:NOT\s+)?IN\s*\()(?:[\s,]*${literal})+`;
+/** Other literals match too, so that their text is never taken for a comparison. */
+const comparisonOrLiteral = new RegExp(`(${idComparison})|${literal}`, "gi");
+
+/**
+ * Returns the numbers of a message's JMSMessageID. They are the same at each delivery.
+ *
+ * @param checksDuplicates The client refuses numbers that it has seen. A dead letter, a redrive and
+ * a replay then each get their own, as does a message with an id that an AMQP producer may repeat.
+ */
+export function toProducerNumbers(
+  message: Message,
+  checksDuplicates: boolean,
+  dialect: Dialect,
+): ProducerNumbers {
+  const { id, jmsMessageId, burial: deadLetterId } = message;
+  const text = dialect.toHeader(jmsMessageId ?? id);
+  const parts = openWireId.exec(text);
+  const mayRepeat = deadLetterId !== undefined || (jmsMessageId !== undefined && !parts);
+  const needsOwn = checksDuplicates && mayRepeat;
+  if (parts && !needsOwn) return toNumbers(parts[1] ?? "", ...parts.slice(2).map(Number));
+  const copy = needsOwn ? Number.parseInt(sha256(`${id} ${deadLetterId}`).slice(0, 12), 16) : 1;
+  return toNumbers(wrapPrefix + text, copy);
+}
+
+export function toNumbers(
+  connectionId: string,
+  sessionId = 1,
+  value = 1,
+  producerSequence = 1,
+): ProducerNumbers {
+  return { producerId: { type: "ProducerId", connectionId, sessionId, value }, producerSequence };
+}
+
+/** Returns the id that the sender knows, for one that a client has seen. Keeps any other text. */
+export function fromShownId(text: string): string {
+  return wrappedId.exec(text)?.[1] ?? text;
+}
+
+/** Applies `fromShownId` wherever a selector compares JMSMessageID or JMSCorrelationID. */
+export function unwrapSelectedIds(selector: string): string {
+  if (!selector.includes(wrapPrefix)) return selector;
+  return selector.replace(comparisonOrLiteral, (text, comparison: string | undefined) =>
+    comparison
+      ? comparison.replace(new RegExp(literal, "g"), (id) => `'${fromShownId(id.slice(1, -1))}'`)
+      : text,
+  );
+}
