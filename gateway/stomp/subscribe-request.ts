@@ -1,7 +1,7 @@
 import { toDurableKey } from "../../client/internal.ts";
 import { type Destination, parseDestinationOptions } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
-import { Refusal, unsupported } from "../errors.ts";
+import { Refusal } from "../errors.ts";
 import { type ConsumerRequest, readConsumerOptions } from "../jms/consumer-request.ts";
 import { shortenName } from "../shorten-name.ts";
 import { type Frame, type Headers, quote, readInteger, requireHeader } from "./frames.ts";
@@ -29,8 +29,6 @@ export function readSubscribeRequest(scope: StompScope, frame: Frame): Subscribe
   const key = readDurableKey(scope, headers);
   if (key && !destination.kind.endsWith("topic"))
     throw new Refusal("invalid-argument", "only a topic can have activemq.subscriptionName");
-  if (isSet(headers, "activemq.retroactive"))
-    throw unsupported("retroactive consumers", "use a durable subscription");
   return {
     id,
     destination,
@@ -42,6 +40,7 @@ export function readSubscribeRequest(scope: StompScope, frame: Frame): Subscribe
     noLocal: isSet(headers, "activemq.noLocal"),
     subscription: key && { key, isShared: false },
     exclusive: isSet(headers, "activemq.exclusive") || options.exclusive,
+    isRetroactive: isSet(headers, "activemq.retroactive") || options.isRetroactive,
     priority: readInteger(headers, "activemq.priority", -128, 127) ?? options.priority,
   };
 }

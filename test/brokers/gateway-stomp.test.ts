@@ -430,6 +430,13 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
     expect((await subscription.take(1)).text).toBe("kept");
   });
 
+  test("accepts a retroactive subscription", async ({ expect }) => {
+    const client = await connect();
+    const subscription = await client.subscribe("/topic/past", { "activemq.retroactive": true });
+    await client.send("/topic/past", "new");
+    expect((await subscription.take(1)).text).toBe("new");
+  });
+
   describe("with jms-map-json", () => {
     const transformation = "jms-map-json";
     const entries = [
@@ -473,16 +480,13 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
       expect(client.frames[1]?.command).toBe("ERROR");
     });
 
-    test.for([
-      { ack: "client_individual" },
-      { "activemq.retroactive": true },
-      { "activemq.subscriptionName": "a" },
-    ])("for a SUBSCRIBE with %j", async (headers, { expect }) => {
-      const subscription = (await connect()).subscribe("/topic/doubtful", headers);
-      await (isGateway
-        ? expect(subscription).rejects.toThrow(/ack|retroactive|client-id/)
-        : subscription);
-    });
+    test.for([{ ack: "client_individual" }, { "activemq.subscriptionName": "a" }])(
+      "for a SUBSCRIBE with %j",
+      async (headers, { expect }) => {
+        const subscription = (await connect()).subscribe("/topic/doubtful", headers);
+        await (isGateway ? expect(subscription).rejects.toThrow(/ack|client-id/) : subscription);
+      },
+    );
 
     test("for the headers of a message group", async ({ expect }) => {
       const client = await connect();
