@@ -4,6 +4,8 @@ export interface GatewayCounters {
   sentCount: number;
   /** Messages from clients that the gateway rejected. */
   rejectedCount: number;
+  /** Sends that failed while no call of the client waited for them. Always set by the gateway. */
+  droppedCount?: number;
   /** Messages transferred to clients. */
   deliveredCount: number;
   /** Deliveries that clients accepted or committed. */
@@ -30,10 +32,11 @@ export function createPeerCounters(): PeerCounters {
   return { isConnected: false, receivedCount: 0, refusedCount: 0, forwardedCount: 0 };
 }
 
-export function createCounters(): GatewayCounters {
+export function createCounters(): Required<GatewayCounters> {
   return {
     sentCount: 0,
     rejectedCount: 0,
+    droppedCount: 0,
     deliveredCount: 0,
     acknowledgedCount: 0,
     commitCount: 0,

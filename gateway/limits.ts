@@ -14,15 +14,15 @@ export interface GatewayLimits {
   readonly maxNestingDepth: number;
   /** Messages sent in one transaction. @default 10000 */
   readonly maxTransactionMessages: number;
-  /** The encoded messages that the open transactions of one connection hold. @default 67108864 */
+  /** The memory of the sends in one connection's open transactions. @default 67108864 */
   readonly maxTransactionBytes: number;
   /**
-   * The messages of all connections. It applies separately to incomplete messages, sends that wait
-   * for AWS, open transactions, subscribers' buffers and unacknowledged deliveries.
+   * The memory of all connections. It applies separately to unread input, incomplete messages, sends
+   * that wait for AWS, open transactions, subscribers' buffers and unacknowledged deliveries.
    * @default 268435456
    */
   readonly maxBufferedBytes: number;
-  /** The time allowed for TLS and the login. @default 10000 */
+  /** The time allowed for TLS and the login. @default 30000 */
   readonly handshakeTimeoutMs: number;
   /** How long a client can send nothing, not even a heartbeat. @default 60000 */
   readonly idleTimeoutMs: number;
@@ -38,6 +38,6 @@ export const defaultLimits: GatewayLimits = {
   maxTransactionMessages: 10_000,
   maxTransactionBytes: 64 * 1_024 * 1_024,
   maxBufferedBytes: 256 * 1_024 * 1_024,
-  handshakeTimeoutMs: 10_000,
+  handshakeTimeoutMs: 30_000,
   idleTimeoutMs: 60_000,
 };

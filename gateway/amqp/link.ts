@@ -231,9 +231,10 @@ export class Link {
     this.#phase = "ended";
   }
 
+  /** Also passes on the messages that were on their way when the link or its connection ended. */
   onTransfer(listener: (transfer: Transfer) => void): void {
     this.#link.on("message", ({ message, delivery }: EventContext) => {
-      if (this.#phase !== "open" || !delivery) return;
+      if (!delivery) return;
       listener({
         bytes: message as unknown as Buffer,
         transactionId: readDeliveryState(delivery.remote_state as Typed).transactionId,

@@ -26,9 +26,15 @@ export function serveProducer(
   fail: (error: unknown) => void,
 ): LinkHandler {
   const { broker } = connection;
+  let startedCount = 0;
   let finishedCount = 0;
+  /** A client that sends before it has its last outcome is not waiting in each call. */
+  let isPipelined = false;
+  /** Why the gateway closed the link. Later messages must not overtake the one that failed. */
+  let failure: unknown;
 
   function decode(bytes: Buffer): Sent {
+    if (failure) throw failure;
     const { to, body, options, otherAnnotations } = fromAmqpMessage(bytes, broker.addresses);
     broker.checkSchedule({ properties: otherAnnotations });
     const destination = target ?? to;
@@ -36,8 +42,9 @@ export function serveProducer(
     throw new Refusal("not-found", 'a message on a link without a target needs a "to" address');
   }
 
-  async function send({ bytes, transactionId, settle }: Transfer): Promise<void> {
-    if (!(await connection.send(bytes.length, () => decode(bytes), transactionId))) return;
+  async function send({ bytes, transactionId, isSettled, settle }: Transfer): Promise<void> {
+    const isAsync = isSettled || isPipelined;
+    if (!(await connection.send(bytes.length, () => decode(bytes), transactionId, isAsync))) return;
     const state = acceptedState();
     settle(transactionId === undefined ? state : transactionalState(transactionId, state));
   }
@@ -46,16 +53,19 @@ export function serveProducer(
     const state = rejectedState(toAmqpError(error));
     if (transactionId !== undefined) settle(transactionalState(transactionId, state));
     else if (!isSettled) settle(state);
-    else {
+    else if (!failure) {
       // The client waits for no outcome, so only closing the link can tell it.
       const text = `a presettled message was not sent: ${describeFailure(error)}`;
       broker.context.onProblem(new Error(text, { cause: error }));
+      failure = error;
       fail(error);
     }
   }
 
   async function handle(transfer: Transfer): Promise<void> {
     const isAborted = transfer.bytes.length === 0 && transfer.isSettled;
+    isPipelined ||= startedCount > finishedCount;
+    startedCount += 1;
     try {
       if (!isAborted) await send(transfer);
     } catch (error) {

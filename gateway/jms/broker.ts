@@ -1,5 +1,6 @@
 import type { Connection } from "../../client/index.ts";
 import type { ConnectionContext, createScheduleChecker } from "../../client/internal.ts";
+import type { Destination } from "../../core/destination/destination.ts";
 import type { Budget } from "../budget.ts";
 import type { GatewayCounters, PeerCounters } from "../counters.ts";
 import type { GatewayLimits } from "../limits.ts";
@@ -21,6 +22,8 @@ export interface Broker {
   readonly addresses: AddressMap;
   readonly checkName: NameChecker;
   readonly checkSchedule: ReturnType<typeof createScheduleChecker>;
+  /** Reports a destination that cannot obey `_AMQ_DUPL_ID`. */
+  readonly warnOfRepeats: (destination: Destination) => void;
   readonly prefetchers: Prefetchers;
   readonly temporaries: Temporaries;
   readonly deliveryCounts: DeliveryCounts;
@@ -35,7 +38,7 @@ export interface Broker {
   /** They are separate, so that unacknowledged messages cannot block the sends that they wait for. */
   readonly budgets: Readonly<Record<"sends" | "transactions" | "deliveries", Budget>>;
   readonly limits: GatewayLimits;
-  readonly counters: GatewayCounters;
+  readonly counters: Required<GatewayCounters>;
   /** By name, the ActiveMQ peers that have connected. */
   readonly peers: Map<string, PeerCounters>;
 }

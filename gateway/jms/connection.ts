@@ -1,6 +1,10 @@
 import { createConnectionId, waitUntil } from "../../client/internal.ts";
-import { type Destination, toDestination } from "../../core/destination/destination.ts";
-import type { DurableKey } from "../../core/destination/durable-queue.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
+import { type DurableKey, peerClientPrefix } from "../../core/destination/durable-queue.ts";
 import type { TemporaryKind } from "../../core/destination/temporary.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
 import type { Peer, ServedPeer } from "../server/protocol.ts";
@@ -13,6 +17,7 @@ import { Outbox } from "./outbox.ts";
 import { checkDestination, type Sent, sendMessage } from "./producer.ts";
 import { Rights } from "./rights.ts";
 import type { ConnectionScope, Ending, Receiver } from "./scope.ts";
+import { DroppedSends } from "./sending/dropped-sends.ts";
 import { Transactions } from "./transactions.ts";
 
 export interface ConnectionOptions
@@ -36,6 +41,7 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   readonly peerName: string | undefined;
   readonly rights: Rights;
   readonly outbox: Outbox;
+  readonly droppedSends: DroppedSends;
   readonly transactions: Transactions;
   readonly receivers = new Set<Receiver>();
   /** Resolves once the socket has closed, and the sends and commits have finished. */
@@ -48,6 +54,10 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   #hasEnded = false;
 
   constructor(broker: Broker, peer: Peer, options: ConnectionOptions) {
+    if (options.peerName === undefined && options.clientID.startsWith(peerClientPrefix)) {
+      const text = `client ids that start with ${peerClientPrefix} are reserved for ActiveMQ peers: choose another`;
+      throw new Refusal("client-id-in-use", text);
+    }
     if (options.ownsClientID) claimClientId(broker, options.clientID);
     this.broker = broker;
     this.clientID = options.clientID;
@@ -58,6 +68,7 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     this.rights = new Rights(peer.user, broker.addresses, broker.replyAddresses, (destination) =>
       broker.temporaries.isOwner(destination, this.id),
     );
+    this.droppedSends = new DroppedSends(broker, options.clientID);
     const drop = (error: Error): void => this.#drop(error);
     const resumeReading = peer.pauseReadingWhile(() => this.outbox.isOverloaded);
     this.outbox = new Outbox(broker, this.id, drop, () => {
@@ -68,14 +79,16 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     peer.onWritable(() => {
       for (const receiver of this.receivers) receiver.resume();
     });
-    this.finished = peer.closed.then(() => {
+    this.finished = peer.closed.then(async () => {
       this.end(this.#isDraining ? "closed" : "lost");
-      return this.#waitUntilIdle();
+      await this.#waitUntilIdle();
+      this.droppedSends.flush();
     });
   }
 
   canReceive(): boolean {
-    return !this.#isDraining && !this.#hasEnded && !this.#peer.isCongested();
+    const peer = this.#peer;
+    return !this.#isDraining && !this.#hasEnded && peer.isConnected() && !peer.isCongested();
   }
 
   hasEnded(): boolean {
@@ -93,8 +106,13 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   }
 
   /** See {@link sendMessage}. */
-  send(encodedBytes: number, decode: () => Sent, transactionId?: string): Promise<boolean> {
-    return sendMessage(this, encodedBytes, decode, transactionId);
+  send(
+    encodedBytes: number,
+    decode: () => Sent,
+    transactionId?: string,
+    isAsync = false,
+  ): Promise<boolean> {
+    return sendMessage(this, encodedBytes, decode, { transactionId, isAsync });
   }
 
   /** Resolves when no send or commit is waiting for AWS. */
@@ -119,16 +137,27 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     );
   }
 
+  /** Ends the destination's consumers, without an error. */
+  endConsumers(address: string): void {
+    for (const receiver of this.receivers)
+      if (receiver instanceof Consumer && toDestinationKey(receiver.destination) === address)
+        receiver.end("closed");
+  }
+
   /** Deletes a durable subscription with its messages, unless it has a subscriber. */
   async unsubscribe(key: DurableKey): Promise<void> {
     await checkSubscriptionRights(this, key);
     await this.broker.prefetchers.unsubscribe(key);
   }
 
+  canCreateTemporary(): boolean {
+    return this.#temporaries.size + this.#creatingCount < this.broker.limits.maxLinks;
+  }
+
   /** Returns the address of a destination that lasts until it is deleted or the connection ends. */
   async createTemporary(kind: TemporaryKind): Promise<string> {
     const { temporaries, limits } = this.broker;
-    if (this.#temporaries.size + this.#creatingCount >= limits.maxLinks)
+    if (!this.canCreateTemporary())
       throw limitExceeded(
         `a connection can have ${limits.maxLinks} temporary destinations (maxLinks)`,
       );

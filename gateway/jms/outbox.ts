@@ -11,9 +11,10 @@ import { describeFailure } from "../../core/error-text.ts";
 import { isScheduleProperty } from "../../core/message/schedule-properties.ts";
 import { isRefusal, Refusal } from "../errors.ts";
 import type { Broker } from "./broker.ts";
+import { estimatePendingMemory } from "./memory.ts";
 
-/** A connection gets no more room to send while this much waits for AWS. */
-const maxPendingBytes = 16 * 1_024 * 1_024;
+/** A connection gets no more room to send while this much memory waits for AWS. */
+const maxPendingBytes = 32 * 1_024 * 1_024;
 /** The room that its sessions already have can be far more, so reading stops at this much. */
 const maxReadBytes = 2 * maxPendingBytes;
 
@@ -22,7 +23,8 @@ export interface Outgoing {
   readonly destination: Destination;
   readonly body: string | Uint8Array;
   readonly options: GatewaySendOptions;
-  readonly encodedBytes: number;
+  /** See `estimateSendMemory`. */
+  readonly memoryBytes: number;
 }
 
 export type SendResult =
@@ -39,6 +41,7 @@ export class Outbox {
   #pendingCount = 0;
   #pendingBytes = 0;
   #hasDoubt = false;
+  #hasFailedGroup = false;
 
   /**
    * @param drop Ends the connection after a send whose result is unknown.
@@ -56,6 +59,10 @@ export class Outbox {
     this.#onRoom = onRoom;
   }
 
+  get pendingCount(): number {
+    return this.#pendingCount;
+  }
+
   get isBusy(): boolean {
     return this.#pendingCount > 0;
   }
@@ -71,17 +78,24 @@ export class Outbox {
     );
   }
 
-  /** Resolves when AWS has answered. Never rejects. */
-  async send(message: Outgoing): Promise<SendResult> {
+  /**
+   * Resolves when AWS has answered. Never rejects.
+   *
+   * @param isLate The connection has ended, perhaps for a failure that the message must not overtake.
+   */
+  async send(message: Outgoing, isLate = false): Promise<SendResult> {
+    const isFifo = isFifoDestination(message.destination);
+    if (isFifo && isLate && this.#hasFailedGroup) return skipped;
+    const bytes = estimatePendingMemory(message.memoryBytes);
     this.#pendingCount += 1;
-    this.#pendingBytes += message.encodedBytes;
-    this.#broker.budgets.sends.take(message.encodedBytes);
-    const result = await (isFifoDestination(message.destination)
+    this.#pendingBytes += bytes;
+    this.#broker.budgets.sends.take(bytes);
+    const result = await (isFifo
       ? this.#sendInOrder(message)
       : this.#broker.batchGate.run(() => this.#sendNow(message)));
     this.#pendingCount -= 1;
-    this.#pendingBytes -= message.encodedBytes;
-    this.#broker.budgets.sends.release(message.encodedBytes);
+    this.#pendingBytes -= bytes;
+    this.#broker.budgets.sends.release(bytes);
     this.#onRoom();
     return result;
   }
@@ -96,6 +110,7 @@ export class Outbox {
         : this.#sendNow(message);
     this.#lastByGroup.set(key, current);
     const result = await current;
+    this.#hasFailedGroup ||= result.status !== "accepted";
     if (this.#lastByGroup.get(key) === current) this.#lastByGroup.delete(key);
     return result;
   }

@@ -4,43 +4,58 @@ import type { Destination } from "../../core/destination/destination.ts";
 import { Refusal } from "../errors.ts";
 import type { Broker } from "./broker.ts";
 import { checkExists } from "./destinations/addresses.ts";
+import { estimateSendMemory } from "./memory.ts";
 import type { Outgoing } from "./outbox.ts";
 import type { ConnectionScope } from "./scope.ts";
+import { canDeduplicate, readDuplicateId } from "./sending/duplicate-ids.ts";
 
 /** The limit of SQS. The client library applies the exact one, after the costly conversion. */
 const maxInlineBytes = 1_024 * 1_024;
 
 /** A message that a protocol has decoded. */
-export interface Sent extends Omit<Outgoing, "encodedBytes"> {
+export interface Sent extends Omit<Outgoing, "memoryBytes"> {
   /** `checkDestination` passed when the message's producer opened. */
   readonly isChecked?: boolean;
 }
 
+interface SendMode {
+  readonly transactionId: string | undefined;
+  /** The application goes on without an answer, so it would not send the message again. */
+  readonly isAsync: boolean;
+}
+
+const closedError = new Refusal("unavailable", "its connection had closed");
+const inDoubtError = new Refusal("unavailable", "AWS did not answer. It may have arrived");
+
 /**
  * Sends a message, or adds it to a transaction. A rejection proves that it was not sent, and fails
- * the transaction.
+ * the transaction. After the connection has ended, only an asynchronous message is still sent.
  *
  * @param decode Called at once, unless the message is too large.
- * @returns False if the result is unknown. The connection has closed, and the client must get no
- * answer.
+ * @returns False if the connection has closed without a result. The client must get no answer.
  */
 export async function sendMessage(
   scope: ConnectionScope,
   encodedBytes: number,
   decode: () => Sent,
-  transactionId: string | undefined,
+  { transactionId, isAsync }: SendMode,
 ): Promise<boolean> {
   const convert = (): Outgoing => toOutgoing(scope, encodedBytes, decode);
+  const isLate = scope.hasEnded();
   try {
     if (transactionId !== undefined) {
-      scope.transactions.addSend(transactionId, convert);
-      return true;
+      if (!isLate) scope.transactions.addSend(transactionId, convert);
+      return !isLate;
     }
-    const result = await scope.outbox.send(convert());
+    if (isLate && !isAsync) throw closedError;
+    const result = await scope.outbox.send(convert(), isLate);
     if (result.status === "rejected") throw result.error;
+    if (result.status === "in-doubt" && isAsync) scope.droppedSends.add(inDoubtError);
     return result.status === "accepted";
   } catch (error) {
     scope.broker.counters.rejectedCount += 1;
+    // A failed transaction is reported by its commit.
+    if (transactionId === undefined && (isAsync || scope.hasEnded())) scope.droppedSends.add(error);
     throw error;
   }
 }
@@ -48,13 +63,32 @@ export async function sendMessage(
 function toOutgoing(scope: ConnectionScope, encodedBytes: number, decode: () => Sent): Outgoing {
   const { broker, rights } = scope;
   checkSize(broker, encodedBytes);
-  const { destination, body, options, isChecked } = decode();
-  if (isChecked) broker.temporaries.checkNotDeleted(destination);
+  const sent = decode();
+  const { destination, body } = sent;
+  if (sent.isChecked) broker.temporaries.checkNotDeleted(destination);
   else checkDestination(scope, destination);
+  const options = applyDuplicateId(scope, sent);
   rights.checkReplyTo(options.replyTo);
   broker.topicNames.add(destination);
   if (!scope.namesKinds) broker.topicNames.checkSend(destination);
-  return { destination, body, options, encodedBytes };
+  return {
+    destination,
+    body,
+    options,
+    memoryBytes: estimateSendMemory(body, options, encodedBytes),
+  };
+}
+
+/** A peer can return a message that SpanMQ has sent it, and that is no repeated send. */
+function applyDuplicateId(
+  { broker, peerName }: ConnectionScope,
+  { destination, options }: Sent,
+): Sent["options"] {
+  const deduplicationId = peerName === undefined ? readDuplicateId(options) : undefined;
+  if (deduplicationId === undefined) return options;
+  if (canDeduplicate(broker, destination)) return { ...options, deduplicationId };
+  broker.warnOfRepeats(destination);
+  return options;
 }
 
 /** Returns the size of the largest encoded message that the gateway accepts. */

@@ -1,6 +1,7 @@
 import type { Broker } from "./broker.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Rights } from "./rights.ts";
+import type { DroppedSends } from "./sending/dropped-sends.ts";
 import type { Transactions } from "./transactions.ts";
 
 /** What the producers and consumers of one connection share. */
@@ -16,6 +17,7 @@ export interface ConnectionScope {
   readonly peerName?: string | undefined;
   readonly rights: Rights;
   readonly outbox: Outbox;
+  readonly droppedSends: DroppedSends;
   readonly transactions: Transactions;
   /** Each adds itself with `addReceiver`, and leaves when it ends. */
   readonly receivers: Set<Receiver>;

@@ -22,6 +22,7 @@ import { createSampleScheduler } from "./consuming/sample-scheduler.ts";
 import { checkExists, createAddressMap, resolveAddress } from "./destinations/addresses.ts";
 import { createNameChecker, withOrderWarning } from "./destinations/name-warnings.ts";
 import { BatchGate } from "./sending/batch-gate.ts";
+import { createRepeatWarning } from "./sending/duplicate-ids.ts";
 import { RecentSends } from "./sending/recent-sends.ts";
 import { TopicNames } from "./sending/topic-names.ts";
 import { Temporaries } from "./temporaries.ts";
@@ -33,7 +34,7 @@ interface ServiceOptions {
   readonly id?: string | undefined;
   readonly warnsAboutOrder?: boolean;
   readonly limits: GatewayLimits;
-  readonly counters: GatewayCounters;
+  readonly counters: Required<GatewayCounters>;
   /** Never throws. */
   readonly onProblem: (problem: Error) => void;
 }
@@ -47,6 +48,8 @@ export interface Service {
   connect(peer: Peer, options: ConnectionOptions): ClientConnection;
   /** Receives the topics until `close`. Resolves when their subscriptions are in effect. */
   keepTopics(names: readonly string[]): Promise<void>;
+  /** Warns that ending the process would lose sends, if it would. */
+  reportPendingSends(): void;
   /** Releases the broker's resources. Every peer has closed by then. */
   close(): Promise<void>;
 }
@@ -78,6 +81,7 @@ export function createService(
     addresses,
     checkName: warnsAboutOrder ? withOrderWarning(checkName, context) : checkName,
     checkSchedule: createScheduleChecker(context.onProblem),
+    warnOfRepeats: createRepeatWarning(context),
     prefetchers,
     temporaries,
     deliveryCounts,
@@ -105,6 +109,14 @@ export function createService(
     async keepTopics(names) {
       const topics = names.map((name) => parseKeptTopic(broker, name));
       await Promise.all(topics.map((topic) => prefetchers.feeds.keep(topic)));
+    },
+    reportPendingSends() {
+      const count = [...connections].reduce((sum, { outbox }) => sum + outbox.pendingCount, 0);
+      if (count === 0) return;
+      const text =
+        `the drain timeout has passed, and at least ${count} sends still wait for AWS. ` +
+        "The gateway stops after them, and killing it would lose them";
+      context.onProblem(new Error(text));
     },
     async close() {
       await Promise.all([...connections].map(({ finished }) => finished));

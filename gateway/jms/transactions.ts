@@ -68,8 +68,8 @@ export class Transactions {
       const message = convert();
       this.#checkRoom(transaction, message);
       transaction.outputs.push(message);
-      this.#heldBytes += message.encodedBytes;
-      this.#broker.budgets.transactions.take(message.encodedBytes);
+      this.#heldBytes += message.memoryBytes;
+      this.#broker.budgets.transactions.take(message.memoryBytes);
     } catch (error) {
       transaction.failure = error;
       throw error;
@@ -137,6 +137,7 @@ export class Transactions {
       result.status === "accepted" ? [] : [result.error],
     );
     if (errors.length === 0) return true;
+    this.#broker.counters.rejectedCount += errors.length;
     const [cause] = errors;
     if (errors.length === outputs.length) throw cause;
     const text =
@@ -169,28 +170,28 @@ export class Transactions {
     failInputs(transaction);
   }
 
-  #checkRoom({ outputs }: Transaction, { encodedBytes }: Outgoing): void {
+  #checkRoom({ outputs }: Transaction, { memoryBytes }: Outgoing): void {
     const { maxTransactionMessages: maxMessages, maxTransactionBytes: maxBytes } =
       this.#broker.limits;
     if (outputs.length >= maxMessages)
       throw limitExceeded(
         `a transaction can send ${maxMessages} messages (maxTransactionMessages): commit more often`,
       );
-    if (this.#heldBytes + encodedBytes > maxBytes)
+    if (this.#heldBytes + memoryBytes > maxBytes)
       throw limitExceeded(
         `a connection's transactions can hold ${maxBytes} bytes (maxTransactionBytes): commit more often`,
       );
     const budget = this.#broker.budgets.transactions;
-    if (encodedBytes > budget.freeBytes)
+    if (memoryBytes > budget.freeBytes)
       throw limitExceeded(
         `the transactions of all connections can hold ${budget.maxBytes} bytes (maxBufferedBytes): try again later`,
       );
   }
 
   #freeOutputs({ outputs }: Transaction): void {
-    for (const { encodedBytes } of outputs) {
-      this.#heldBytes -= encodedBytes;
-      this.#broker.budgets.transactions.release(encodedBytes);
+    for (const { memoryBytes } of outputs) {
+      this.#heldBytes -= memoryBytes;
+      this.#broker.budgets.transactions.release(memoryBytes);
     }
   }
 

@@ -14,6 +14,7 @@ import { openService } from "../jms/service.ts";
 import { type GatewayAccess, type GatewayOptions, parseGatewayOptions } from "../options.ts";
 import { Listener } from "../server/listener.ts";
 import { BrokerHealth } from "./broker-health.ts";
+import { escapeProblem } from "./escape-problem.ts";
 import { Failover } from "./failover.ts";
 import { type GatewayStatus, startMonitor } from "./monitoring.ts";
 import { listenOnPorts } from "./protocols.ts";
@@ -73,7 +74,8 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
   const settings = parseGatewayOptions(options);
   const { id, topics, fifo, limits, healthPort, healthHost } = settings;
   const broker = { ...toBrokerOptions(options), [poolsOption]: pools };
-  const onProblem = guardProblemListener(options.onProblem ?? printProblem);
+  const log = options.onProblem ?? printProblem;
+  const onProblem = guardProblemListener((problem) => log(escapeProblem(problem)));
   const counters = createCounters();
   // The clients of these ports have changed only their URL.
   const warnsAboutOrder = (settings.openwirePort ?? settings.stompPort) !== undefined;
@@ -96,12 +98,13 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
   let closing: Promise<void> | undefined;
 
   function getStatus(): GatewayStatus {
-    const { connectionCount, openedCount, violationCount } = listener;
+    const { connectionCount, openedCount, violationCount, lostInputCount } = listener;
     const status = {
       state,
       connectionCount,
       openedCount,
       violationCount,
+      lostInputCount,
       counters: { ...counters },
     };
     const { peers } = service.broker;
@@ -114,10 +117,12 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
     state = "draining";
     failover?.stop();
     health.stop();
+    const overdue = setTimeout(() => service.reportPendingSends(), settings.drainTimeoutMs);
     try {
       await listener.close();
       await service.close();
     } finally {
+      clearTimeout(overdue);
       state = "stopped";
       pools.close();
       await monitor?.close();

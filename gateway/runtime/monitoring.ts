@@ -18,6 +18,8 @@ export interface GatewayStatus {
   readonly openedCount: number;
   /** Connections that were closed for a failed login, a broken limit or a malformed frame. */
   readonly violationCount: number;
+  /** Connections that ended before the gateway had handled all their input. Always set. */
+  readonly lostInputCount?: number;
   readonly counters: Readonly<GatewayCounters>;
   /** By `BROKER/CONNECTOR`. Absent until an ActiveMQ peer has connected. */
   readonly peers?: Readonly<Record<string, Readonly<PeerCounters>>>;
@@ -47,8 +49,18 @@ const definitions: readonly Definition[] = [
   ["connections", "Open connections.", (report) => report.connectionCount],
   ["connections_total", "Connections that were opened.", (report) => report.openedCount],
   ["violations_total", "Connections closed for a violation.", (report) => report.violationCount],
+  [
+    "lost_inputs_total",
+    "Connections that ended with unread input.",
+    (report) => report.lostInputCount ?? 0,
+  ],
   defineCounter("sentCount", "sent_messages_total", "Messages that AWS accepted."),
   defineCounter("rejectedCount", "rejected_messages_total", "Sends that failed."),
+  defineCounter(
+    "droppedCount",
+    "dropped_messages_total",
+    "Failed sends that no client waited for.",
+  ),
   defineCounter("deliveredCount", "delivered_messages_total", "Messages transferred to clients."),
   defineCounter(
     "acknowledgedCount",
@@ -96,7 +108,7 @@ function findProblem({ getStatus, health, listener }: MonitorOptions): string | 
 }
 
 function defineCounter(key: keyof GatewayCounters, name: string, help: string): Definition {
-  return [name, help, (report) => report.counters[key]];
+  return [name, help, (report) => report.counters[key] ?? 0];
 }
 
 function toMetrics(report: Report, labels: Readonly<Record<string, string>>): Metric[] {

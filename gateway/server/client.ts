@@ -15,7 +15,11 @@ interface ClientOptions extends Pick<Peer, "limits" | "budget" | "open"> {
   readonly logins: Logins;
   /** The client's IP address. */
   readonly address: string;
+  /** For the input of all clients that waits to be handled. */
+  readonly inputBudget: Budget;
   onViolation(violation: Violation): void;
+  /** The connection has ended, and some of the client's input was not handled. */
+  onLostInput(description: string): void;
 }
 
 /** One socket, from its first byte until it closes. Whatever fails here closes only this socket. */
@@ -36,6 +40,7 @@ export class Client implements Peer {
   #isLoggingIn = false;
   #isOpen = false;
   #isClosing = false;
+  #hasSaidGoodbye = false;
 
   constructor(socket: Socket, options: ClientOptions) {
     this.limits = options.limits;
@@ -43,22 +48,11 @@ export class Client implements Peer {
     this.partial = new PartialMessage(options.budget);
     this.#options = options;
     this.#socket = socket;
-    this.#transport = new Transport(socket);
+    this.#transport = new Transport(socket, options.inputBudget);
     this.#resumeReading = this.pauseReadingWhile(() => this.#isLoggingIn || this.#awaited.size > 0);
     this.#setDeadline("handshakeTimeoutMs", "the client sent no open frame");
-    this.closed = this.#transport.closed.then(() => {
-      this.#isClosing = true;
-      clearTimeout(this.#deadline);
-      this.partial.clear();
-    });
     this.#wire = options.protocol.accept(this);
-    this.#transport
-      .read(this.#wire, () => this.#isOpen && this.#deadline?.refresh())
-      .then(() => Promise.allSettled(this.#awaited))
-      .then(
-        () => this.close(),
-        (error: unknown) => (socket.destroyed ? this.#reportTlsFailure(error) : this.fail(error)),
-      );
+    this.closed = this.#serve();
   }
 
   get needsLogin(): boolean {
@@ -92,8 +86,10 @@ export class Client implements Peer {
   open<Served extends ServedPeer>(serve: () => Served): Served {
     if (this.needsLogin && !this.user)
       throw new Violation("unauthorized", "the client must log in");
+    if (this.#isClosing) throw new Refusal("unavailable", "the connection has closed");
     const served = this.#options.open(serve);
     this.#isOpen = true;
+    this.#transport.input.isEnabled = true;
     this.setIdleTimeout(this.limits.idleTimeoutMs);
     return served;
   }
@@ -106,6 +102,10 @@ export class Client implements Peer {
     clearTimeout(this.#deadline);
     this.#deadline = undefined;
     this.#socket.setKeepAlive(true, this.limits.idleTimeoutMs);
+  }
+
+  isConnected(): boolean {
+    return this.#transport.isConnected;
   }
 
   isCongested(): boolean {
@@ -140,6 +140,7 @@ export class Client implements Peer {
   }
 
   fail(error: unknown): void {
+    this.#transport.stopReading();
     if (this.#isClosing) return;
     const violation = toViolation(error);
     this.close(violation);
@@ -147,12 +148,39 @@ export class Client implements Peer {
   }
 
   close(error?: Refusal): void {
+    this.#hasSaidGoodbye ||= !error && this.#transport.isReading;
+    if (!error || !this.#isOpen) this.#transport.stopReading();
+    this.#end(error);
+  }
+
+  /** Like `close`, but discards the sends that have not been handled yet. */
+  abort(error: Refusal): void {
+    this.#transport.stopReading();
+    this.#end(error);
+  }
+
+  /** Handles the input until it ends. That can be long after the socket has closed. */
+  async #serve(): Promise<void> {
+    const transport = this.#transport;
+    await transport
+      .read(this.#wire, () => this.#isOpen && this.#deadline?.refresh())
+      .catch((error: unknown) => this.fail(error));
+    if (transport.isReading) await Promise.allSettled(this.#awaited);
+    this.#end(undefined);
+    await transport.closed;
+    this.partial.clear();
+    this.#reportTlsFailure();
+    if (this.#isOpen && !this.#hasSaidGoodbye) this.#reportLostInput();
+  }
+
+  #end(error: Refusal | undefined): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
-    this.#transport.stopReading();
+    clearTimeout(this.#deadline);
+    this.#deadline = undefined;
     // The caller can be one of the protocol's handlers, and rhea is not re-entrant.
     process.nextTick(() => {
-      this.guard(() => this.#wire.writeClose(error));
+      if (this.isConnected()) this.guard(() => this.#wire.writeClose(error));
       this.#transport.end();
     });
   }
@@ -166,14 +194,28 @@ export class Client implements Peer {
     if (this.#isClosing) return;
     this.#deadline = setTimeout(() => {
       // The client's heartbeats are not read while it waits for the gateway.
-      if (this.#isOpen && this.#awaited.size > 0) return;
+      if (this.#isOpen && (this.#awaited.size > 0 || !this.isConnected())) return;
       this.fail(limitError(`${problem} for ${timeoutMs} ms`, limit));
     }, timeoutMs);
   }
 
+  #reportLostInput(): void {
+    const { input, error } = this.#transport;
+    if (input.discardedBytes > 0)
+      this.#options.onLostInput(`the gateway discarded its last ${input.discardedBytes} bytes`);
+    else if (input.hasOverflowed && (error || !this.#socket.readableEnded))
+      this.#options.onLostInput(
+        "it had sent faster than AWS accepted, and did not wait for the gateway. " +
+          "For activemq-client, set jms.closeTimeout=0",
+      );
+  }
+
   /** Other socket errors only mean that the client went away. */
-  #reportTlsFailure(error: unknown): void {
-    const { code = "", reason } = error as { code?: string; reason?: string };
+  #reportTlsFailure(): void {
+    const { code = "", reason } = (this.#transport.error ?? {}) as {
+      code?: string;
+      reason?: string;
+    };
     if (code.startsWith("ERR_SSL_"))
       this.#options.onViolation(new Violation("not-allowed", `TLS failed: ${reason}`));
   }

@@ -23,9 +23,12 @@ export class Listener {
   openedCount = 0;
   /** Connections that were closed for a failed login, a broken limit or a malformed frame. */
   violationCount = 0;
+  /** Connections that ended before the gateway had handled all their input. */
+  lostInputCount = 0;
   readonly #settings: ListenerSettings;
   readonly #onProblem: (problem: Error) => void;
   readonly #budget: Budget;
+  readonly #inputBudget: Budget;
   /** Each server, with its port. */
   readonly #servers = new Map<Server, number>();
   readonly #clients = new Set<Client>();
@@ -40,6 +43,7 @@ export class Listener {
     this.#secureContext = settings.secureContext;
     this.#onProblem = onProblem;
     this.#budget = new Budget(settings.limits.maxBufferedBytes);
+    this.#inputBudget = new Budget(settings.limits.maxBufferedBytes);
   }
 
   get connectionCount(): number {
@@ -73,7 +77,7 @@ export class Listener {
   /** Closes the ports and every socket. Many clients try their next address only at a closed port. */
   suspend(reason: Refusal): void {
     for (const server of this.#servers.keys()) server.close();
-    for (const client of this.#clients) client.close(reason);
+    for (const client of this.#clients) this.#close(client, reason);
   }
 
   /** Opens each closed port again. It reports one that another process has taken. */
@@ -87,7 +91,7 @@ export class Listener {
     if (secureContext) this.#secureContext = secureContext;
     if (users) this.#logins.replace(users);
     for (const client of this.#clients)
-      if (client.user && !this.#logins.isCurrent(client.user)) client.close(changedLoginError);
+      if (client.user && !this.#logins.isCurrent(client.user)) client.abort(changedLoginError);
   }
 
   /** Stops listening, and closes each connection once it has drained or the time is up. */
@@ -95,7 +99,7 @@ export class Listener {
     for (const server of this.#servers.keys()) server.close();
     const clients = [...this.#clients];
     const deadline = setTimeout(() => {
-      for (const client of clients) client.close(shutdownError);
+      for (const client of clients) this.#close(client, shutdownError);
     }, this.#settings.drainTimeoutMs);
     for (const client of clients) void this.#drain(client);
     await Promise.all(clients.map(({ closed }) => closed));
@@ -104,7 +108,12 @@ export class Listener {
 
   async #drain(client: Client): Promise<void> {
     await this.#served.get(client)?.drain().catch(this.#onProblem);
-    client.close(shutdownError);
+    this.#close(client, shutdownError);
+  }
+
+  #close(client: Client, reason: Refusal): void {
+    client.guard(() => this.#served.get(client)?.close?.(reason));
+    client.close(reason);
   }
 
   #accept(protocol: Protocol, tcpSocket: Socket): void {
@@ -124,8 +133,10 @@ export class Listener {
       address: tcpSocket.remoteAddress ?? "",
       limits: this.#settings.limits,
       budget: this.#budget,
+      inputBudget: this.#inputBudget,
       open: (serve) => this.#open(client, serve),
       onViolation: (violation) => this.#report(protocol, address, violation),
+      onLostInput: (description) => this.#reportLostInput(protocol, address, description),
     });
     this.#clients.add(client);
     void client.closed.then(() => {
@@ -135,7 +146,9 @@ export class Listener {
   }
 
   #open<Served extends ServedPeer>(client: Client, serve: () => Served): Served {
-    if (this.#served.size >= this.#settings.limits.maxConnections) throw this.#tooManyConnections();
+    const isNew = !this.#served.has(client);
+    if (isNew && this.#served.size >= this.#settings.limits.maxConnections)
+      throw this.#tooManyConnections();
     const served = serve();
     this.#served.set(client, served);
     this.openedCount += 1;
@@ -148,13 +161,21 @@ export class Listener {
 
   #report(protocol: Protocol, address: string, violation: Violation): void {
     this.violationCount += 1;
+    const code = protocol.getErrorCode?.(violation) ?? protocol.name;
+    this.#log(`closed the connection from ${address}: ${violation.message} (${code})`);
+  }
+
+  #reportLostInput({ name }: Protocol, address: string, description: string): void {
+    this.lostInputCount += 1;
+    this.#log(`asynchronous sends of the ${name} client at ${address} may be lost: ${description}`);
+  }
+
+  #log(text: string): void {
     const minute = Math.floor(Date.now() / 60_000);
     if (minute !== this.#reports.minute) this.#reports = { minute, count: 0 };
     if (++this.#reports.count > maxReportsPerMinute) return;
     const isLast = this.#reports.count === maxReportsPerMinute;
     const note = isLast ? ". Further ones in this minute are only counted" : "";
-    const code = protocol.getErrorCode?.(violation) ?? protocol.name;
-    const text = `closed the connection from ${address}: ${violation.message} (${code})${note}`;
-    this.#onProblem(new Error(text));
+    this.#onProblem(new Error(text + note));
   }
 }

@@ -36,7 +36,7 @@ export interface Peer {
   readonly needsLogin: boolean;
   /** Absent until the login, and if the gateway has no users. */
   readonly user: GatewayUser | undefined;
-  /** Resolves once the socket has closed for any reason. */
+  /** Resolves once the socket has closed for any reason, and its input has been handled. */
   readonly closed: Promise<void>;
   write(bytes: Buffer): void;
   /**
@@ -50,6 +50,8 @@ export interface Peer {
   open<Served extends ServedPeer>(serve: () => Served): Served;
   /** Replaces `idleTimeoutMs` for an open connection. Without one, TCP detects a lost client. */
   setIdleTimeout(timeoutMs: number | undefined): void;
+  /** False once nothing can reach the client. Its remaining input is still handled. */
+  isConnected(): boolean;
   /** Whether the client is behind with reading. Send it no messages until `onWritable`. */
   isCongested(): boolean;
   /** Calls the listener each time that congestion ends. */
@@ -60,9 +62,14 @@ export interface Peer {
   waitFor(work: Promise<unknown>): void;
   /** Fails the connection if the action throws. */
   guard(action: () => void): void;
-  /** Closes the connection, and reports the error as a violation. */
+  /** Closes the connection, discards its remaining input, and reports the error as a violation. */
   fail(error: unknown): void;
-  /** Sends what is pending, and ends the socket. No later frame from the client is handled. */
+  /**
+   * Sends what is pending, and ends the socket.
+   *
+   * @param error Absent if the client has asked for it, and no later frame is then handled. Otherwise
+   * the protocol still gets an open connection's frames, and passes on the sends among them.
+   */
   close(error?: Refusal): void;
 }
 
@@ -72,4 +79,6 @@ export interface ServedPeer {
    * finished. The server closes the connection then, or at its deadline.
    */
   drain(): Promise<void>;
+  /** Releases what the connection holds, and closes its socket. */
+  close?(reason: Refusal): void;
 }

@@ -1,6 +1,8 @@
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
+import type { Budget } from "../budget.ts";
 import type { Wire } from "./protocol.ts";
+import { ReadAhead } from "./read-ahead.ts";
 
 /** Above this many unsent bytes, the gateway stops reading from a client and delivering to it. */
 const congestionBytes = 1024 * 1024;
@@ -12,21 +14,40 @@ const lingerMs = 1_000;
 /** Moves one client's bytes, with backpressure in both directions. */
 export class Transport {
   readonly closed: Promise<void>;
+  readonly input: ReadAhead;
+  /** Why the socket failed, if it has. */
+  error: unknown;
   readonly #socket: Socket;
   readonly #writableListeners = new Set<() => void>();
   readonly #pauses: (() => boolean)[] = [];
   #unwritten: Buffer[] = [];
   #unwrittenBytes = 0;
   #isCongested = false;
+  #isConnected = true;
   #isReading = true;
   #resumeReading: (() => void) | undefined;
 
-  constructor(socket: Socket) {
+  /** @param budget For the input of all clients that waits to be handled. */
+  constructor(socket: Socket, budget: Budget) {
     this.#socket = socket;
+    this.input = new ReadAhead(socket, budget);
     this.closed = new Promise((resolve) => socket.once("close", () => resolve()));
-    // A failed socket also closes, which is all that the gateway needs to know.
-    socket.on("error", () => {});
-    socket.once("close", () => this.stopReading());
+    const fail = (error: unknown): void => {
+      this.error ??= error;
+      this.#disconnect();
+    };
+    socket.on("error", fail);
+    socket.once("close", () => this.#disconnect());
+    surviveWriteErrors(socket, fail);
+  }
+
+  /** False once nothing can be written. The input that has arrived is still handled. */
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  get isReading(): boolean {
+    return this.#isReading;
   }
 
   get isCongested(): boolean {
@@ -42,23 +63,29 @@ export class Transport {
     return () => this.#resumeReading?.();
   }
 
-  /** Feeds the parser until the client stops sending. Rejects if the parser or socket fails. */
+  /** Feeds the parser until the input has ended. Rejects if the parser fails. */
   async read({ input, readsWhileCongested }: Wire, onActivity: () => void): Promise<void> {
-    for await (const chunk of this.#socket.iterator({ destroyOnReturn: false })) {
+    let busyMs = 0;
+    for await (const chunk of this.input) {
       onActivity();
-      let rest: Buffer = chunk;
-      let sliceEnd = performance.now() + timeSliceMs;
-      while (rest.length > 0 && this.#isReading) {
-        if (this.#pauses.some((isPaused) => isPaused())) {
-          await this.#waitForResume();
-          // The client's heartbeats cannot be read meanwhile.
-          onActivity();
-          continue;
+      let rest = chunk;
+      try {
+        while (rest.length > 0 && this.#isReading) {
+          if (this.#pauses.some((isPaused) => isPaused())) {
+            await this.#waitForResume();
+            // The client's heartbeats cannot be read meanwhile.
+            onActivity();
+            continue;
+          }
+          const startedAt = performance.now();
+          rest = input.push(rest);
+          busyMs += performance.now() - startedAt;
+          if (busyMs < timeSliceMs) continue;
+          await setImmediate();
+          busyMs = 0;
         }
-        rest = input.push(rest);
-        if (performance.now() < sliceEnd) continue;
-        await setImmediate();
-        sliceEnd = performance.now() + timeSliceMs;
+      } finally {
+        this.input.discardedBytes += rest.length;
       }
       while (this.#isCongested && !readsWhileCongested && this.#isReading)
         await this.#waitForResume();
@@ -68,12 +95,13 @@ export class Transport {
   /** Discards all further input. */
   stopReading(): void {
     this.#isReading = false;
+    this.input.discard();
     this.#resumeReading?.();
-    this.#socket.resume();
   }
 
   /** Joins the frames of one tick into one write. */
   write(bytes: Buffer): void {
+    if (!this.#isConnected) return;
     if (this.#unwritten.push(bytes) === 1) process.nextTick(() => this.#flush());
     this.#unwrittenBytes += bytes.length;
     if (this.#unwrittenBytes + this.#socket.writableLength > congestionBytes)
@@ -83,6 +111,7 @@ export class Transport {
   end(): void {
     this.#flush();
     this.#socket.end();
+    this.#disconnect();
     const timer = setTimeout(() => this.#socket.destroy(), lingerMs);
     void this.closed.then(() => clearTimeout(timer));
   }
@@ -103,9 +132,32 @@ export class Transport {
 
   #checkCongestion(): void {
     const unsentBytes = this.#unwrittenBytes + this.#socket.writableLength;
-    if (!this.#isCongested || unsentBytes > congestionBytes / 2 || !this.#isReading) return;
+    if (unsentBytes <= congestionBytes / 2) this.#endCongestion();
+  }
+
+  #disconnect(): void {
+    this.#isConnected = false;
+    this.#endCongestion();
+  }
+
+  #endCongestion(): void {
+    if (!this.#isCongested || !this.#isReading) return;
     this.#isCongested = false;
     this.#resumeReading?.();
     for (const listener of this.#writableListeners) listener();
   }
+}
+
+/**
+ * A write to a client that has closed its socket fails. Node would then destroy the socket, with the
+ * input that the operating system still holds. Reading ends by itself once it has all that input.
+ */
+function surviveWriteErrors(socket: Socket, onError: (error: Error) => void): void {
+  const { _write: write, _writev: writeMany } = socket;
+  const ignoreError = (callback: () => void) => (error?: Error | null) => {
+    if (error) onError(error);
+    callback();
+  };
+  socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, ignoreError(done));
+  socket._writev = (chunks, done) => writeMany?.call(socket, chunks, ignoreError(done));
 }

@@ -14,6 +14,7 @@ const privatePrefix = /^\/(temp-queue|temp-topic)\//;
 /** Translates between one client's names, such as `/queue/orders`, and the broker's destinations. */
 export class Destinations {
   readonly #connection: ClientConnection;
+  /** The least recently used comes first. */
   readonly #addressByName = new Map<string, string>();
   readonly #nameByAddress = new Map<string, string>();
 
@@ -24,14 +25,13 @@ export class Destinations {
   /** Returns the private names in the header that `createTemporaries` must get first. */
   listNewTemporaries(header = ""): string[] {
     if (!header.includes("/temp-")) return [];
-    return splitNames(header).filter(
-      (name) => privatePrefix.test(name) && !this.#addressByName.has(name),
-    );
+    return splitNames(header).filter((name) => privatePrefix.test(name) && !this.#markUsed(name));
   }
 
   async createTemporaries(names: readonly string[]): Promise<void> {
     for (const name of new Set(names)) {
       const kind = privatePrefix.exec(name)?.[1] as TemporaryKind;
+      if (!this.#connection.canCreateTemporary()) this.#deleteUnused();
       const address = await this.#connection.createTemporary(kind);
       this.#addressByName.set(name, address);
       this.#nameByAddress.set(address, name);
@@ -56,6 +56,27 @@ export class Destinations {
     return splitComposite(whole)
       .map((part) => this.#formatPart(part))
       .join(",");
+  }
+
+  /** Returns false if the name is new. */
+  #markUsed(name: string): boolean {
+    const address = this.#addressByName.get(name);
+    if (address === undefined) return false;
+    this.#addressByName.delete(name);
+    this.#addressByName.set(name, address);
+    return true;
+  }
+
+  /** STOMP cannot delete a temporary destination, so the oldest without a subscriber makes room. */
+  #deleteUnused(): void {
+    const consumed = new Set(this.#connection.listConsumed().map(toDestinationKey));
+    for (const [name, address] of this.#addressByName) {
+      if (consumed.has(address)) continue;
+      this.#connection.deleteTemporary(address);
+      this.#addressByName.delete(name);
+      this.#nameByAddress.delete(address);
+      return;
+    }
   }
 
   #toAddress(name: string): string {

@@ -77,7 +77,10 @@ export class Session {
 
   #run(frame: Frame, handler: Handler): void {
     const { peer, connection } = this.#scope;
-    if (connection.hasEnded()) return;
+    if (connection.hasEnded()) {
+      this.#handleLate(frame);
+      return;
+    }
     this.#answers.add(frame, new Promise((resolve) => resolve(handler(this, frame))));
     if (frame.command !== "DISCONNECT") return;
     peer.waitFor(
@@ -88,10 +91,20 @@ export class Session {
     );
   }
 
+  /** The client sent the frame before it learned that its connection had ended. */
+  #handleLate(frame: Frame): void {
+    const { command, headers } = frame;
+    // The connection logs and counts a failure.
+    if (command === "SEND" && !headers.has("transaction")) this.#send(frame).catch(() => {});
+    else if (command === "COMMIT" && !headers.has("receipt"))
+      this.#scope.connection.droppedSends.add("its connection had closed before its COMMIT");
+  }
+
   #send(frame: Frame): Promise<boolean> {
     const { connection, destinations } = this.#scope;
     const decode = () => fromSendFrame(frame, destinations);
-    return connection.send(frame.length, decode, this.#findTransaction(frame));
+    const isAsync = !frame.headers.has("receipt");
+    return connection.send(frame.length, decode, this.#findTransaction(frame), isAsync);
   }
 
   async #subscribe(frame: Frame): Promise<void> {

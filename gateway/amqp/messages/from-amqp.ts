@@ -9,7 +9,6 @@ import {
 } from "../../../bridge/amqp-codec/decode.ts";
 import {
   type AmqpExtension,
-  artemisDuplicateIdProperty,
   type Dialect,
   jmsBodyCodes,
 } from "../../../bridge/amqp-codec/format.ts";
@@ -29,6 +28,7 @@ import type { Body } from "../../../core/message/message.ts";
 import { delayAnnotation, timeAnnotation } from "../../../core/message/schedule-properties.ts";
 import type { AddressMap } from "../../jms/destinations/address-map.ts";
 import { fromJmsMessage } from "../../jms/messages.ts";
+import { readDuplicateId } from "../../jms/sending/duplicate-ids.ts";
 import { describeLayout } from "./body-layout.ts";
 import { type AmqpDetails, formatDetails } from "./details.ts";
 import { escapeId } from "./ids.ts";
@@ -75,7 +75,7 @@ function convert(sections: Sections, addresses: AddressMap): OutgoingMessage {
   const ownOptions = omitUndefined({
     correlationId: escapeId(options.correlationId, correlationId),
     replyTo: replyTo && toDestinationKey(replyTo),
-    deduplicationId: readDuplicateId(source),
+    deduplicationId: readDuplicateId(options),
   });
   const ownFields = omitUndefined({
     jmsMessageId: escapeId(source.id, id),
@@ -119,13 +119,6 @@ function readSchedule(annotations: Annotations): { deliverAt?: number; delayMs?:
 
 function isSchedule([name, value]: readonly [string, Typed]): boolean {
   return (name === timeAnnotation || name === delayAnnotation) && readNumber(value) !== undefined;
-}
-
-/** Applications from Artemis rely on the broker to drop a repeated send. */
-function readDuplicateId({ properties }: BridgeMessage): string | undefined {
-  const id = properties[artemisDuplicateIdProperty];
-  if (!id || id.type === "null") return undefined;
-  return id.type === "bytes" ? Buffer.from(id.value).toString("base64") : String(id.value);
 }
 
 function collectDetails(

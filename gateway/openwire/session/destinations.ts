@@ -8,10 +8,7 @@ import { getTemporaryOwner, isTemporary } from "../../../core/destination/tempor
 import { Refusal, unsupported } from "../../errors.ts";
 import type { ClientConnection } from "../../jms/connection.ts";
 import { type CommandOf, destinationOperations, type WireDestination } from "../codec/commands.ts";
-import type { TemporaryNames, TemporaryWatcher } from "./temporary-names.ts";
-
-/** A consumer can hold 10,000 requests, each with its own temporary queue. */
-const maxAnnouncedReplies = 20_000;
+import { ReplyAddresses, type TemporaryNames, type TemporaryWatcher } from "./temporary-names.ts";
 
 /** Translates one client's destinations, and creates and deletes its temporary ones. */
 export class Destinations {
@@ -19,8 +16,9 @@ export class Destinations {
   readonly #connectionId: string;
   readonly #names: TemporaryNames;
   readonly #ownAddresses = new Set<string>();
-  /** The reply addresses from elsewhere that the client knows, oldest first. */
-  readonly #announced = new Set<string>();
+  /** The reply addresses that the client is told of. An anonymous producer needs the gateway's. */
+  #replies = new ReplyAddresses();
+  #stopAnnouncing: (() => void) | undefined;
   #watcher: TemporaryWatcher | undefined;
 
   /** @param connectionId The id that the client chose, with which its temporary names start. */
@@ -51,19 +49,27 @@ export class Destinations {
     return { type, name: this.#connection.broker.addresses.toAddress(destination) };
   }
 
-  /** The client refuses to send to a temporary destination that no advisory has announced. */
   fromReplyAddress(address: string): WireDestination {
     const destination = toDestination(address);
-    if (isTemporary(destination) && !this.#names.findName(address)) this.#announce(address);
+    this.#announce(destination);
     return this.toWire(destination);
+  }
+
+  /** A responder can reply on another connection than the one that received the request. */
+  announceForProducer(destination: WireDestination | undefined): void {
+    if (destination) this.#announce(this.resolve(destination));
+    else if (this.#replies !== this.#names.replies) {
+      this.#replies = this.#names.replies;
+      this.#setWatcher(this.#watcher);
+    }
   }
 
   /** Tells the client which temporary destinations exist. Returns a function that stops this. */
   watch(watcher: TemporaryWatcher): () => void {
-    this.#watcher ??= watcher;
+    if (!this.#watcher) this.#setWatcher(watcher);
     const stop = this.#names.watch(watcher);
     return () => {
-      if (this.#watcher === watcher) this.#watcher = undefined;
+      if (this.#watcher === watcher) this.#setWatcher(undefined);
       stop();
     };
   }
@@ -111,6 +117,8 @@ export class Destinations {
 
   #delete(address: string | undefined): void {
     if (address === undefined || !this.#ownAddresses.delete(address)) return;
+    // The .NET and C++ clients close a connection's temporary destinations before its consumers.
+    this.#connection.endConsumers(address);
     this.#connection.deleteTemporary(address);
     this.#names.remove(address);
   }
@@ -122,16 +130,18 @@ export class Destinations {
     throw new Refusal("not-found", `${name} is not a temporary destination of this connection`);
   }
 
-  /** The client remembers each one until it is told otherwise. */
-  #announce(address: string): void {
-    if (!this.#watcher) return;
-    const isKnown = this.#announced.delete(address);
-    this.#announced.add(address);
-    if (!isKnown) this.#watcher(this.toWire(toDestination(address)), true);
-    if (this.#announced.size <= maxAnnouncedReplies) return;
-    const [oldest = ""] = this.#announced;
-    this.#announced.delete(oldest);
-    this.#watcher(this.toWire(toDestination(oldest)), false);
+  /** The client refuses to send to a temporary destination that no advisory has announced. */
+  #announce(destination: Destination): void {
+    const address = toDestinationKey(destination);
+    if (!isTemporary(destination) || this.#names.findName(address)) return;
+    this.#replies.add(address);
+    this.#names.replies.add(address);
+  }
+
+  #setWatcher(watcher: TemporaryWatcher | undefined): void {
+    this.#stopAnnouncing?.();
+    this.#watcher = watcher;
+    this.#stopAnnouncing = watcher && this.#replies.watch(watcher);
   }
 }
 

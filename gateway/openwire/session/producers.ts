@@ -1,10 +1,7 @@
 import { createHash } from "node:crypto";
-import { splitComposite } from "../../../core/destination/composite.ts";
-import type { Destination } from "../../../core/destination/destination.ts";
-import { resolvePolicy } from "../../../core/policy/policy.ts";
 import { limitExceeded, Refusal } from "../../errors.ts";
-import type { Broker } from "../../jms/broker.ts";
 import { getSizeLimit, type Sent } from "../../jms/producer.ts";
+import { canDeduplicate } from "../../jms/sending/duplicate-ids.ts";
 import { limitError } from "../../server/violation.ts";
 import { inflateContent } from "../codec/body.ts";
 import type { CommandOf, MessageHead, WireMessage } from "../codec/commands.ts";
@@ -12,10 +9,10 @@ import { type ObjectId, takeMembers, toMemberKey } from "./ids.ts";
 import { formatProducerKey, fromWireMessage, toMessageError } from "./messages.ts";
 import type { SessionScope } from "./scope.ts";
 
-/** Keeps the batches of the client library full. OpenWire has no credit, so reading pauses. */
-const maxPendingSends = 2_000;
 /** The Java client adds this to each message's size in a producer's window. */
 const messageOverheadBytes = 1_024;
+
+export { canDeduplicate };
 
 /** A `failover:` client repeats only the sends that wait for an answer. */
 const inDoubtError = new Refusal(
@@ -37,16 +34,11 @@ export class Producers {
   readonly #session: ProducerScope;
   readonly #convert: (message: WireMessage) => Sent;
   readonly #producers = new Map<string, Producer>();
-  readonly #resumeReading: () => void;
-  #pendingCount = 0;
 
   /** @param convert Replaces the conversion of a client's uncompressed message. */
   constructor(session: ProducerScope, convert?: (message: WireMessage) => Sent) {
     this.#session = session;
     this.#convert = convert ?? ((message) => this.#decode(message));
-    this.#resumeReading = session.channel.peer.pauseReadingWhile(
-      () => this.#pendingCount >= maxPendingSends,
-    );
   }
 
   add({ producerId: id, destination, windowSize }: CommandOf<"ProducerInfo">): void {
@@ -55,6 +47,7 @@ export class Producers {
     if (this.#producers.size >= maxLinks)
       throw limitExceeded(`a connection can have ${maxLinks} producers (maxLinks)`);
     if (destination) connection.checkProducer(destinations.resolve(destination));
+    destinations.announceForProducer(destination);
     this.#producers.set(toMemberKey(id), { id, hasWindow: windowSize > 0 });
   }
 
@@ -82,17 +75,15 @@ export class Producers {
 
   async #send(head: MessageHead, windowBytes: number, prepare: () => Prepared): Promise<void> {
     const { connection, channel, transactions } = this.#session;
-    this.#pendingCount += 1;
     try {
       const transactionId = transactions.resolve(head.transactionId);
       const { bytes, decode } = deferFailure(prepare);
-      if (await connection.send(bytes, decode, transactionId)) channel.confirm(head);
+      if (await connection.send(bytes, decode, transactionId, !head.isResponseRequired))
+        channel.confirm(head);
       else if (!head.isResponseRequired) channel.report(inDoubtError);
     } catch (error) {
       this.#session.refuse(head, error);
     }
-    this.#pendingCount -= 1;
-    this.#resumeReading();
     const { producerId, isResponseRequired } = head;
     if (
       producerId &&
@@ -149,16 +140,6 @@ function deferFailure(prepare: () => Prepared): Prepared {
       },
     };
   }
-}
-
-export function canDeduplicate({ context }: Broker, destination: Destination): boolean {
-  try {
-    context.requireFeature("deduplication", "the deduplication of resent messages");
-  } catch {
-    return false;
-  }
-  const policies = context.config.destinationPolicies ?? [];
-  return splitComposite(destination).every((part) => resolvePolicy(policies, part).enableAudit);
 }
 
 /** A client's id contains its host name, which can be longer than a deduplication id may be. */

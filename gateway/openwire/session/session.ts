@@ -72,8 +72,11 @@ export class Session implements SessionScope {
   /** A command that fails is refused, and the connection continues. */
   handle(command: SessionCommand, frameBytes: number): void {
     try {
-      if (this.connection.hasEnded()) throw new Refusal("not-allowed", "the connection has closed");
-      this.#route(command, frameBytes);
+      // The client sent these before it learned of the end.
+      const isSend = "messageId" in command && command.type !== "MessagePull";
+      if (isSend || !this.connection.hasEnded()) this.#route(command, frameBytes);
+      else if (command.isResponseRequired)
+        throw new Refusal("not-allowed", "the connection has closed");
     } catch (error) {
       this.refuse(command, error);
     }

@@ -1,8 +1,10 @@
-import { toDestinationKey } from "../../../core/destination/destination.ts";
+import { toDestination, toDestinationKey } from "../../../core/destination/destination.ts";
 import type { WireDestination } from "../codec/commands.ts";
 
 /** How long the temporary destinations of a lost `failover:` client wait for it to reconnect. */
 export const keepTemporariesMs = 60_000;
+/** A consumer can hold 10,000 requests, each with its own temporary queue. */
+const maxReplyAddresses = 20_000;
 
 export type TemporaryWatcher = (destination: WireDestination, exists: boolean) => void;
 
@@ -12,11 +14,42 @@ interface Temporary {
   removalTimer?: NodeJS.Timeout;
 }
 
+/** The most recent reply addresses of other gateways and clients. Nothing says when they end. */
+export class ReplyAddresses {
+  /** Oldest first. */
+  readonly #addresses = new Set<string>();
+  readonly #watchers = new Set<TemporaryWatcher>();
+
+  add(address: string): void {
+    const isKnown = this.#addresses.delete(address);
+    this.#addresses.add(address);
+    if (!isKnown) this.#notify(this.#watchers, address, true);
+    if (this.#addresses.size <= maxReplyAddresses) return;
+    const [oldest = ""] = this.#addresses;
+    this.#addresses.delete(oldest);
+    this.#notify(this.#watchers, oldest, false);
+  }
+
+  /** Tells the watcher of each address so far, and then of each change. Returns its removal. */
+  watch(watcher: TemporaryWatcher): () => void {
+    for (const address of this.#addresses) this.#notify([watcher], address, true);
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  #notify(watchers: Iterable<TemporaryWatcher>, address: string, exists: boolean): void {
+    const { kind: type, name } = toDestination(address);
+    for (const watcher of watchers) watcher({ type, name }, exists);
+  }
+}
+
 /**
  * A client chooses the name of its temporary destination, but only SpanMQ's address can be routed.
  * All OpenWire connections of a gateway share this map between the two.
  */
 export class TemporaryNames {
+  /** The reply addresses from elsewhere that any connection has received. */
+  readonly replies = new ReplyAddresses();
   readonly #byName = new Map<string, Temporary>();
   readonly #byAddress = new Map<string, Temporary>();
   readonly #watchers = new Set<TemporaryWatcher>();

@@ -2,6 +2,7 @@ import { expect, onTestFinished } from "vitest";
 import type { DeliveryCount } from "../../../aws/dynamodb/delivery-counts.ts";
 import type { StandbyPolicy } from "../../../core/policy/policy.ts";
 import { createAmqpProtocol } from "../../../gateway/amqp/protocol.ts";
+import { createCounters } from "../../../gateway/counters.ts";
 import { createService } from "../../../gateway/jms/service.ts";
 import { type GatewayOptions, parseGatewayOptions } from "../../../gateway/options.ts";
 import { Listener } from "../../../gateway/server/listener.ts";
@@ -48,14 +49,7 @@ export async function startGateway(
     },
   };
   const settings = parseGatewayOptions({ network: "n", broker: "a", port: 0, ...options });
-  const counters = {
-    sentCount: 0,
-    rejectedCount: 0,
-    deliveredCount: 0,
-    acknowledgedCount: 0,
-    commitCount: 0,
-    rollbackCount: 0,
-  };
+  const counters = createCounters();
   const service = createService(context, { ...settings, counters });
   const listener = new Listener(settings, context.onProblem);
   const port = await listener.listen(createAmqpProtocol(service), 0);

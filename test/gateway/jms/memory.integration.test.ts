@@ -43,12 +43,25 @@ test("the transactions of all connections share a budget", async () => {
   await (await begin(await connect())).send();
 });
 
+test.for([
+  ["tiny messages", "x", 22],
+  ["text that is not Latin", "€".padEnd(5_000), 2],
+] as const)("a transaction counts the memory of %s", async ([, body, maxCount]) => {
+  const { client } = await startGateway({ limits: { maxTransactionBytes: 25_000 } });
+  const id = await (await client.createCoordinator()).begin();
+  const producer = await client.createProducer("orders");
+  const results = await Promise.allSettled(numbered(100).map(() => producer.send(body, id)));
+  const heldCount = results.filter(({ status }) => status === "fulfilled").length;
+  expect(heldCount).toBeGreaterThan(0);
+  expect(heldCount).toBeLessThanOrEqual(maxCount);
+});
+
 test("the gateway stops reading from a producer while AWS is behind, but not from others", async () => {
   const { broker, client, connect } = await startGateway({ limits });
   const answer = withResolvers<void>();
   broker.beforeCall = (_, sent) => sent.join() !== "other" && answer.promise;
   const producer = await client.createProducer("orders");
-  const sends = bodies(50).map((body) => producer.send(body));
+  const sends = bodies(50, 500).map((body) => producer.send(body));
   const countTaken = () => broker.calls.flatMap((call) => call.bodies).length;
   await soon(countTaken).toBeGreaterThanOrEqual(3);
   await (await (await connect()).createProducer("orders")).send("other");

@@ -93,11 +93,11 @@ describe("a send", () => {
     await soon(() => client.others.at(-1)).toMatchObject({ type: "ProducerAck", size: 1_031 });
   });
 
-  test("pauses reading while 2,000 wait for SQS", async () => {
-    const gateway = await startOpenWire();
+  test("pauses reading while too many wait for SQS", async () => {
+    const gateway = await startOpenWire({ limits: { maxBufferedBytes: 100_000 } });
     const { client, broker, connect } = gateway;
     const release = holdSends(gateway);
-    for (const text of numbered(2_000)) client.write(client.createMessage("orders", text));
+    for (const text of numbered(100)) client.write(client.createMessage("orders", text));
     const sentAtAnswer = client.sync().then(() => broker.sent.length);
     await soon(() => broker.calls.length).toBeGreaterThan(0);
     for (const _ of numbered(20)) await (await connect()).close();
@@ -128,6 +128,30 @@ describe("a repeated send", () => {
     const [first, repeated, other] = await sendTwice(true);
     expect([first, repeated]).toEqual([expect.any(String), first]);
     expect(other).not.toBe(first);
+  });
+
+  test.for([false, true])(
+    "has its _AMQ_DUPL_ID as that id (failover: %s)",
+    async (isFaultTolerant) => {
+      const gateway = await startOpenWire();
+      const client = await gateway.connect({ isFaultTolerant });
+      for (const value of ["order-17", "x".repeat(300)])
+        await client.send("orders", "a", {
+          properties: { _AMQ_DUPL_ID: { type: "string", value } },
+        });
+      expect(readHeaders(gateway).map(({ deduplicationId }) => deduplicationId)).toEqual([
+        "order-17",
+        expect.stringMatching(/^[0-9a-f]{64}$/),
+      ]);
+    },
+  );
+
+  test("with _AMQ_DUPL_ID is sent with a warning where the audit is off", async () => {
+    const { broker, client, listProblems } = await startOpenWire({}, { enableAudit: false });
+    const properties = { _AMQ_DUPL_ID: { type: "string", value: "order-17" } } as const;
+    for (const text of numbered(2)) await client.send("orders", text, { properties });
+    expect(broker.sentBodies).toEqual(numbered(2));
+    expect(listProblems().filter((text) => text.includes("enableAudit"))).toHaveLength(1);
   });
 
   test("has none from another client, or where the audit is off", async () => {
@@ -199,6 +223,14 @@ describe.for([
 });
 
 describe("a transaction", () => {
+  test("counts a stream at its converted size", async () => {
+    const { client } = await startOpenWire({ limits: { maxTransactionBytes: 50_000 } });
+    const values = Array(5_000).fill({ type: "null" });
+    await expect(
+      client.send("orders", { type: "stream", values }, { transactionId: client.begin() }),
+    ).rejects.toThrow("maxTransactionBytes");
+  });
+
   test("sends at its commit, and never after a rollback or a lost connection", async () => {
     const { broker, client, connect, counters } = await startOpenWire();
     const lost = await connect();

@@ -61,6 +61,36 @@ describe("a temporary queue", () => {
     expect(await promise).toEqual([replyTo, ["+ID:b:0123456789abcdef:1"]]);
   });
 
+  test("of a requester elsewhere is announced to a responder's other connections", async () => {
+    const { broker, client, connect } = await startOpenWire();
+    const replyTo = "temp-queue://ID:b:0123456789abcdef:1";
+    async function openProducer(address?: string) {
+      const responder = await connect();
+      const listAdvisories = await watch(responder);
+      const { producerId } = responder.createMessage("orders", "");
+      const destination = address && toWireDestination(address);
+      await responder.request({ type: "ProducerInfo", producerId, destination } as never);
+      return listAdvisories;
+    }
+    const [early, unrelated] = [await openProducer(), await openProducer("orders")];
+    broker.headerOf = () => ({ destination: "queue://orders", replyTo });
+    broker.enqueue(["request"]);
+    expect((await (await client.consume("orders")).next()).replyTo).toBe(replyTo);
+    const [late, named] = [await openProducer(), await openProducer(replyTo)];
+    const announced = ["+ID:b:0123456789abcdef:1"];
+    expect([early(), late(), named(), unrelated()]).toEqual([announced, announced, announced, []]);
+  });
+
+  test("ends its consumer quietly when its owner deletes it", async () => {
+    const { client } = await startOpenWire();
+    const address = await client.createTemporary();
+    const consumer = await client.consume(address);
+    await client.deleteTemporary(address);
+    await consumer.close();
+    await client.close();
+    expect(client.errors).toEqual([]);
+  });
+
   test.for(["lost", "closed by the gateway"])(
     "keeps its address when its connection is %s",
     async (ending) => {

@@ -1,0 +1,46 @@
+import { sha256 } from "../../../aws/crypto/keys.ts";
+import {
+  type ConnectionContext,
+  type GatewaySendOptions,
+  gatewayFields,
+} from "../../../client/internal.ts";
+import { splitComposite } from "../../../core/destination/composite.ts";
+import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
+import { resolvePolicy } from "../../../core/policy/policy.ts";
+import type { Broker } from "../broker.ts";
+
+const propertyName = "_AMQ_DUPL_ID";
+/** The client library's limit for a `deduplicationId`. */
+const maxIdLength = 256;
+
+/** Returns `_AMQ_DUPL_ID`. Applications from Artemis rely on the broker to drop a repeated send. */
+export function readDuplicateId(options: GatewaySendOptions): string | undefined {
+  const property =
+    options.properties?.[propertyName] ?? options[gatewayFields]?.native?.[propertyName];
+  if (typeof property !== "object" || property === null || !("value" in property)) return undefined;
+  const id = String(property.value);
+  return id.length > maxIdLength ? sha256(id) : id || undefined;
+}
+
+export function canDeduplicate({ context }: Broker, destination: Destination): boolean {
+  try {
+    context.requireFeature("deduplication", "the deduplication of resent messages");
+  } catch {
+    return false;
+  }
+  const policies = context.config.destinationPolicies ?? [];
+  return splitComposite(destination).every((part) => resolvePolicy(policies, part).enableAudit);
+}
+
+/** Returns a function that reports the first destination that cannot obey `_AMQ_DUPL_ID`. */
+export function createRepeatWarning({ onProblem }: ConnectionContext): Broker["warnOfRepeats"] {
+  let hasWarned = false;
+  return (destination) => {
+    if (hasWarned) return;
+    hasWarned = true;
+    const text =
+      `${toDestinationKey(destination)} delivers each send that repeats an _AMQ_DUPL_ID: ` +
+      'remove "enableAudit": false from its policy, or upgrade the broker';
+    onProblem(new Error(text));
+  };
+}

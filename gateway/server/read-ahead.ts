@@ -1,0 +1,88 @@
+import type { Socket } from "node:net";
+import type { Budget } from "../budget.ts";
+
+const maxBytes = 16 * 1_024 * 1_024;
+/** The memory of a chunk's objects, which matters if a client writes a few bytes at a time. */
+const chunkOverheadBytes = 256;
+
+/**
+ * Takes a socket's input as it arrives, also while no frame can be handled. Input that waited in the
+ * client's own socket instead would be lost when the client closes it.
+ */
+export class ReadAhead {
+  /** Until this is set, only one chunk waits here. */
+  isEnabled = false;
+  /** The limit has stopped the reading at some time, so the client may have had input left. */
+  hasOverflowed = false;
+  /** The bytes that arrived, and that `discard` has kept from the parser. */
+  discardedBytes = 0;
+  readonly #socket: Socket;
+  readonly #budget: Budget;
+  #chunks: Buffer[] = [];
+  #heldBytes = 0;
+  #hasEnded = false;
+  #isDiscarding = false;
+  #wake: (() => void) | undefined;
+
+  constructor(socket: Socket, budget: Budget) {
+    this.#socket = socket;
+    this.#budget = budget;
+    socket.on("data", (chunk: Buffer) => this.#add(chunk));
+    socket.once("end", () => this.#end());
+    socket.once("close", () => {
+      // A paused socket that fails still has the chunks that Node had read.
+      socket.removeAllListeners("data");
+      for (let chunk = socket.read(); chunk; chunk = socket.read()) this.#add(chunk);
+      this.#end();
+    });
+  }
+
+  /** Yields the chunks in order, until the input has ended or is discarded. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
+    while (this.#chunks.length > 0 || !(this.#hasEnded || this.#isDiscarding)) {
+      const chunk = this.#chunks.shift();
+      if (chunk) yield this.#release(chunk);
+      else
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+  }
+
+  /** Discards the waiting input, and all that follows. */
+  discard(): void {
+    this.#isDiscarding = true;
+    for (const chunk of this.#chunks.splice(0)) this.discardedBytes += this.#release(chunk).length;
+    this.#wake?.();
+  }
+
+  #add(chunk: Buffer): void {
+    if (this.#isDiscarding) {
+      this.discardedBytes += chunk.length;
+      return;
+    }
+    this.#chunks.push(chunk);
+    this.#heldBytes += chunk.length + chunkOverheadBytes;
+    this.#budget.take(chunk.length + chunkOverheadBytes);
+    this.#wake?.();
+    if (this.#hasRoom()) return;
+    this.hasOverflowed ||= this.isEnabled;
+    this.#socket.pause();
+  }
+
+  #release(chunk: Buffer): Buffer {
+    this.#heldBytes -= chunk.length + chunkOverheadBytes;
+    this.#budget.release(chunk.length + chunkOverheadBytes);
+    if (this.#heldBytes === 0 || this.#hasRoom()) this.#socket.resume();
+    return chunk;
+  }
+
+  #hasRoom(): boolean {
+    return this.isEnabled && this.#heldBytes < maxBytes && !this.#budget.isSpent;
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#wake?.();
+  }
+}
