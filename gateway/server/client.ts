@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { describeFailure } from "../../core/error-text.ts";
+import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
 import type { GatewayLimits } from "../limits.ts";
@@ -51,8 +52,11 @@ export class Client implements Peer {
     this.#transport = new Transport(socket, options.inputBudget);
     this.#resumeReading = this.pauseReadingWhile(() => this.#isLoggingIn || this.#awaited.size > 0);
     this.#setDeadline("handshakeTimeoutMs", "the client sent no open frame");
+    // A protocol can read `closed` while it accepts the socket.
+    const served = withResolvers<void>();
+    this.closed = served.promise;
     this.#wire = options.protocol.accept(this);
-    this.closed = this.#serve();
+    served.resolve(this.#serve());
   }
 
   get needsLogin(): boolean {
