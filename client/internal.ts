@@ -7,6 +7,7 @@ export { TaskSet } from "./async/tasks.ts";
 export { createSharedController, sleep, waitUntil, withDeadline } from "./async/waiting.ts";
 export { type ConnectionContext, createConnectionId } from "./broker/context.ts";
 export { createDecodingContext } from "./broker/decoding.ts";
+export { followBroker } from "./broker/follow.ts";
 export { findBroker } from "./broker/lookup.ts";
 export { openContext } from "./broker/open-context.ts";
 export { connect } from "./connect.ts";

@@ -1,6 +1,6 @@
 import { mock } from "node:test";
 import { createViewCache } from "../../aws/memory/view-cache.ts";
-import { BrokerWatch } from "../../client/standby/broker-watch.ts";
+import { BrokerWatch } from "../../client/broker/watch.ts";
 import { updateBrokerRecord } from "../../core/broker/state/broker-record.ts";
 import { readBrokerRecord } from "../../core/broker/state/rows.ts";
 import { maxPromotionAgeMs } from "../../core/standby/client/fencing.ts";
@@ -29,9 +29,13 @@ export async function countBusyReaders(net: SimulatedNetwork): Promise<number> {
   const clock = mock.method(Date, "now", net.now);
   try {
     const views = createViewCache(dispatchStore, net.now);
-    const watch = new BrokerWatch({ config }, consumerStore, (problem) => {
-      throw problem;
-    });
+    const watch = new BrokerWatch(
+      { config, version: 0, keys: [], peerKeys: {} },
+      consumerStore,
+      (problem) => {
+        throw problem;
+      },
+    );
     for (let elapsedMs = 0; elapsedMs < measuredMs; elapsedMs += messageIntervalMs) {
       if (elapsedMs === measuredMs / 2)
         await updateBrokerRecord(writerStore, (stored) => stored && { ...stored, promotions: [] });

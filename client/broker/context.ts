@@ -10,7 +10,6 @@ import type { HomedQueue } from "../../core/config/homes.ts";
 import { type ConnectionId, connectionId } from "../../core/ids.ts";
 import type { BridgeOwner } from "../../core/message/decode/decode.ts";
 import type { Verify } from "../../core/message/message.ts";
-import type { HeaderEncoding } from "../../core/message/wire/text.ts";
 import type { EventSender } from "../../core/model/event-senders.ts";
 import type { StateStore } from "../../core/model/state-store.ts";
 import type { BodyTransfers } from "../../core/ports/bodies.ts";
@@ -18,7 +17,7 @@ import type { AwsOptions } from "../api/options.ts";
 import type { StandbyClient } from "../standby/standby.ts";
 import type { DirectSender } from "../transport/direct.ts";
 import type { RequireFeature } from "./features.ts";
-import type { ConsumerRestriction } from "./restriction.ts";
+import type { BrokerWatch } from "./watch.ts";
 
 /** The SDK clients and broker configuration that the parts of a connection share. */
 export interface ConnectionContext extends MarkerPorts {
@@ -34,14 +33,15 @@ export interface ConnectionContext extends MarkerPorts {
   readonly awsOptions?: AwsOptions | undefined;
   /** Absent with failover, which starts the linger time before it chooses a broker. */
   readonly lingerMs?: number | undefined;
+  /** Call its `refresh` before work that depends on the configuration. */
+  readonly watch: BrokerWatch;
+  /** Changes in place after a deployment, as `addresses` and `bridgeOwners` do. */
   readonly config: BrokerConfig;
   readonly addresses: AddressResolver;
   readonly stateStore: StateStore;
   readonly deliveryCounts: DeliveryCounts;
   readonly events: EventSender;
-  readonly getTopicEncoding: () => Promise<HeaderEncoding>;
   readonly requireFeature: RequireFeature;
-  readonly restriction?: ConsumerRestriction;
   readonly verify: Verify;
   readonly bridgeOwners: readonly BridgeOwner[];
   /** For short calls other than sends, so that a burst of sends cannot delay them. */
@@ -52,11 +52,9 @@ export interface ConnectionContext extends MarkerPorts {
   readonly sns: SNSClient;
   /** Holds the bodies of large messages. It creates no S3 client until one is needed. */
   readonly bodies: BodyTransfers;
-  /** Absent if the network had no standby when the connection opened. */
+  /** Absent in the fakes of `spanmq/testing`, as are `direct` and `homes`. */
   readonly standby?: StandbyClient | undefined;
-  /** Absent if no queue had the `direct` policy when the connection opened. */
   readonly direct?: DirectSender | undefined;
-  /** Absent if no queue had a home when the connection opened. */
   readonly homes?: Homes | undefined;
   /** Set if the connection owns its sockets. A failover connection or gateway closes its own. */
   readonly pools?: PoolGroup;

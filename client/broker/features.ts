@@ -1,10 +1,9 @@
 import type { BrokerFeature } from "../../core/broker/features.ts";
-import { readBrokerRecord } from "../../core/broker/state/rows.ts";
-import type { BrokerRecord } from "../../core/model/records.ts";
-import type { StateStore } from "../../core/model/state-store.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import type { BrokerWatch } from "./watch.ts";
 
-const refreshIntervalMs = 10_000;
+/** A refusal starts a read at half this age, so that a retry soon notices an upgrade. */
+const maxRefusalAgeMs = 20_000;
 
 /**
  * Throws `BROKER_TOO_OLD` unless the broker supports `feature`. `usage` names what needs it, such
@@ -12,25 +11,12 @@ const refreshIntervalMs = 10_000;
  */
 export type RequireFeature = (feature: BrokerFeature, usage: string) => void;
 
-/** A refusal re-reads the broker record in the background, so a connection notices an upgrade. */
-export function trackBrokerFeatures(
-  stateStore: Pick<StateStore, "read">,
-  initial: Pick<BrokerRecord, "config" | "features">,
-): RequireFeature {
-  let { features } = initial;
-  let readAt = Date.now();
-
-  async function refresh(): Promise<void> {
-    readAt = Date.now();
-    const stored = await readBrokerRecord(stateStore).catch(() => undefined);
-    if (stored) features = stored.features;
-  }
-
+export function createFeatureCheck(watch: BrokerWatch): RequireFeature {
   return (feature, usage) => {
-    if (features?.includes(feature)) return;
-    if (Date.now() - readAt >= refreshIntervalMs) void refresh();
+    if (watch.latest.features?.includes(feature)) return;
+    void watch.refresh(maxRefusalAgeMs);
     throw new SpanMqError(
-      `broker ${initial.config.broker} is too old for ${usage}: ` +
+      `broker ${watch.config.broker} is too old for ${usage}: ` +
         "deploy it with this version of SpanMQ",
       { code: "BROKER_TOO_OLD" },
     );

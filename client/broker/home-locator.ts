@@ -7,7 +7,6 @@ import { compareDecisions } from "../../core/standby/promotion/merge-promotion.t
 import { findPromotionBetween } from "../../core/standby/promotion/promotion.ts";
 import { withDeadline } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
-import { maxConfigAgeMs } from "../standby/broker-watch.ts";
 import type { ConnectionContext, Homes } from "./context.ts";
 
 /** A region that does not answer must not keep a consumer from the other one. */
@@ -35,16 +34,16 @@ export class HomeLocator implements Homes {
    * answering counts with its last known record.
    */
   async locate(known: HomedQueue): Promise<ConnectionContext> {
-    // A later deployment can change the standby.
-    const ownWatch = this.#own.standby?.watch;
-    await ownWatch?.refresh(maxConfigAgeMs);
-    const { config } = ownWatch?.latest ?? this.#own;
-    const queue = findHomedQueue(config, toQueue(known)) ?? known;
+    const { watch: ownWatch, config } = this.#own;
+    await ownWatch.refresh();
+    // A deployment can change the standby. A consumer follows a new home only after a restart.
+    const deployed = findHomedQueue(config, toQueue(known));
+    const queue = deployed?.home === known.home ? deployed : known;
     const { home, standby } = queue;
     const brokers = config.brokers.filter(({ id }) => id === home || id === standby);
     const decisions = await Promise.all(
       brokers.map(async (broker) => {
-        const watch = (await this.#connect(broker))?.standby?.watch;
+        const watch = (await this.#connect(broker))?.watch;
         if (!standby || !watch) return [];
         await watch.refresh(maxPromotionAgeMs);
         return findPromotionBetween(watch.latest, home, standby) ?? [];

@@ -1,17 +1,13 @@
-import { createAddressResolver } from "../../aws/addresses.ts";
 import {
   createDynamoClients,
   createSnsClients,
   remoteCallLimits,
 } from "../../aws/clients/clients.ts";
 import { type Pooled, poolsOption } from "../../aws/clients/pool-group.ts";
-import { createVerifier, sha256 } from "../../aws/crypto/keys.ts";
 import { createCancellationStore } from "../../aws/dynamodb/cancellations.ts";
 import { createDeliveryCounts } from "../../aws/dynamodb/delivery-counts.ts";
 import { createEventSender } from "../../aws/sqs/events.ts";
 import { createLeanSqsClients } from "../../aws/sqs/lean/clients.ts";
-import { listBridgeOwners } from "../../core/broker/bridge-owners.ts";
-import { topicEncoding } from "../../core/broker/header-encoding.ts";
 import type { ConnectionId } from "../../core/ids.ts";
 import type { ConnectOptions } from "../api/options.ts";
 import { SpanMqError } from "../errors/errors.ts";
@@ -21,11 +17,10 @@ import { createStandbyClient } from "../standby/standby.ts";
 import { runUntraced } from "../tracing/opentelemetry.ts";
 import { createDirectSender } from "../transport/direct.ts";
 import type { ConnectionContext } from "./context.ts";
-import { trackBrokerFeatures } from "./features.ts";
+import { createFeatureCheck } from "./features.ts";
+import { followBroker } from "./follow.ts";
 import { HomeLocator } from "./home-locator.ts";
 import { findBroker } from "./lookup.ts";
-import { ConsumerRestriction } from "./restriction.ts";
-import { trackTopicEncoding } from "./topic-encoding.ts";
 
 /** The request timeout must exceed the 20 seconds that a long poll can wait. */
 const longPollLimits = { requestTimeout: 30_000, maxAttempts: 3 };
@@ -42,13 +37,17 @@ export async function openContext(
   const { clientID, clientName, signal } = options;
   signal?.throwIfAborted();
   const broker = await findBroker(options, { runCall: runUntraced });
-  const { setup, stateStore, config, keys, peerKeys } = broker;
+  const { setup, stateStore } = broker;
   signal?.throwIfAborted();
-  const addresses = createAddressResolver(config, sha256);
+  const disconnected = options[poolsOption]?.closed;
+  const followed = followBroker(broker, (problem) => {
+    // Closing the connection's sockets fails a read in the background.
+    if (!disconnected?.aborted) onProblem(problem);
+  });
+  const { watch, config, addresses } = followed;
   const sqs = createLeanSqsClients(setup)(setup.region);
   const producerSetup = { ...setup, sendsInvocationTrace: true };
   const bodies = createLazyBodyStore(setup);
-  const disconnected = options[poolsOption]?.closed;
   const auditTable = {
     dynamo: createDynamoClients(setup)(setup.region),
     table: addresses.own.auditTable,
@@ -57,26 +56,20 @@ export async function openContext(
     id,
     clientID,
     clientName,
-    config,
-    addresses,
+    ...followed,
     stateStore,
     deliveryCounts: createDeliveryCounts(auditTable),
     cancellations: createCancellationStore(auditTable),
     openPartner: createPartnerOpener(setup),
     events: createEventSender({ addressResolver: async () => addresses, sqs, peerSqs: () => sqs }),
-    getTopicEncoding: trackTopicEncoding(stateStore, topicEncoding(broker)),
-    requireFeature: trackBrokerFeatures(stateStore, broker),
-    restriction: new ConsumerRestriction(stateStore, config),
-    verify: createVerifier(keys),
-    bridgeOwners: listBridgeOwners({ config, peerKeys }, createVerifier),
+    requireFeature: createFeatureCheck(watch),
     sqs,
     sendSqs: createLeanSqsClients(producerSetup)(setup.region),
     receiveSqs: createLeanSqsClients(setup, longPollLimits)(setup.region),
     sns: createSnsClients(producerSetup)(setup.region),
     bodies,
     standby: createStandbyClient(
-      broker,
-      stateStore,
+      watch,
       createLeanSqsClients(setup, remoteCallLimits),
       onProblem,
       bodies,
@@ -93,7 +86,6 @@ export async function openContext(
     onProblem,
   };
   warnIfWrongRegion(context, setup.region);
-  if (!config.homes?.length) return context;
   const homes = new HomeLocator(context, (home) =>
     openContext({ ...options, broker: home.id, region: home.region }, id, onProblem),
   );

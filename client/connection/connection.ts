@@ -146,10 +146,13 @@ export function createConnectionParts(
     shared?: DurableKey,
   ): Promise<Consumer> {
     const handler = prepareHandler(typedHandler);
-    checkTypos(destination);
-    return isTemporary(destination)
-      ? temporaries.addConsumer(destination, handler, options)
-      : consumers.add(destination, handler, options, shared);
+    if (isTemporary(destination)) return temporaries.addConsumer(destination, handler, options);
+    return addChecked(destination, handler, options, shared);
+  }
+
+  /** Checks the name last, because adding a consumer brings the configuration up to date. */
+  function addChecked(...request: Parameters<ConsumerRegistry["add"]>): Promise<Consumer> {
+    return consumers.add(...request).finally(() => checkTypos(request[0]));
   }
 
   const close = createClose(
@@ -216,9 +219,8 @@ export function createConnectionParts(
       const handler = prepareHandler(typedHandler);
       const durable = parseDurableOptions(context, subscriptionName, options ?? {});
       const destination = await resolveDurableTopic(context, durable, topic);
-      checkTypos(destination);
       checkOpen();
-      return consumers.add(destination, handler, options ?? {}, durable);
+      return addChecked(destination, handler, options ?? {}, durable);
     },
     async unsubscribe(subscriptionName) {
       return trackCall(() =>

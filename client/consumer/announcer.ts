@@ -1,5 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
+import { restrictsConsumers } from "../../core/broker/trust/consumer-approvals.ts";
+import { hasStandbys } from "../../core/config/standby.ts";
 import type {
   ConnectionState,
   ConsumerSpec,
@@ -51,7 +53,7 @@ export class Announcer {
 
   /** Sends the full list of consumers and returns the announcement's sequence number. */
   async announce(): Promise<number> {
-    const { id, clientID, clientName: name } = this.#context;
+    const { id, clientID, clientName: name, config } = this.#context;
     this.count += 1;
     const consumers = [...this.#registrations.values()]
       .filter(({ isPending }) => !isPending)
@@ -70,8 +72,8 @@ export class Announcer {
       readsBase64: true,
       ...(this.#context.user !== undefined && { user: this.#context.user }),
       ...(this.hasInbox && { inbox: true, followsInbox: true }),
-      ...(this.#context.standby && !this.hasExternal && { sendsReceipts: true }),
-      ...(this.#context.restriction?.isOn && { approvalToken: this.approvalToken }),
+      ...(hasStandbys(config) && !this.hasExternal && { sendsReceipts: true }),
+      ...(restrictsConsumers(config) && { approvalToken: this.approvalToken }),
       ...(failures.length > 0 && { failures }),
       ...(stopped.length > 0 && !this.isClosed && { stopped }),
       client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },

@@ -33,6 +33,7 @@ export async function browseQueue(
   maxBytes = Number.POSITIVE_INFINITY,
 ): Promise<readonly SpanMqMessage[]> {
   const { selector, maxMessages } = parseBrowseOptions(queue, options);
+  await own.watch.refresh();
   const messages: SpanMqMessage[] = [];
   let downloadedBytes = 0;
   let sampleBytes = 0;

@@ -1,7 +1,9 @@
 import pLimit from "p-limit";
 import { readRedrivePolicy } from "../../aws/sqs/receive-limit.ts";
 import { destinationRows } from "../../core/broker/state/rows.ts";
+import { restrictsConsumers } from "../../core/broker/trust/consumer-approvals.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
+import { hasStandbys } from "../../core/config/standby.ts";
 import { isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
 import { type Destination, toDestination } from "../../core/destination/destination.ts";
 import { compileFilter, isPattern } from "../../core/destination/filter.ts";
@@ -73,7 +75,7 @@ export function startConsumer(
   handler: MessageHandler,
   options: ConsumeOptions & Controlled & FlowControlled & Relayed,
 ): RunningConsumer {
-  const { sqs, receiveSqs, standby, onProblem } = context;
+  const { sqs, receiveSqs, watch, config, standby, onProblem } = context;
   const { prefetchSize, waitTimeSeconds, maxExtensionMs, [flowControlOption]: flow } = options;
   const relay = options[relayOption];
   const control = options[controlOption];
@@ -89,13 +91,16 @@ export function startConsumer(
   /** The messages that a durable subscriber has handled, filtered out or found expired. */
   const receipts = new WeakMap<TransportRecord, ConsumedStay>();
   const subscriptionQueue =
-    standby && isDurable(spec) && !spec.durable.transient ? getSubscriptionQueue(spec) : undefined;
+    isDurable(spec) && !spec.durable.transient ? getSubscriptionQueue(spec) : undefined;
   const pausedUntil = new Map<Source, number>();
   const checkBypass = createBypassChecker(onProblem);
   let filteredCount = 0;
 
   async function handleRecord(source: Source, inFlight: InFlightMessage): Promise<Outcome> {
     const { record } = inFlight;
+    // Polls keep the configuration current, unless every handler slot has been busy for a while.
+    const reading = watch.refresh();
+    if (reading !== undefined) await reading;
     const message = decodeRecord(context, source, record);
     if (!message) return "retry";
     checkBypass(message);
@@ -137,7 +142,7 @@ export function startConsumer(
     place?: GroupPlace,
   ): Promise<Outcome> {
     const { record } = inFlight;
-    const promotion = standby && (await standby.fence.check(message.destination));
+    const promotion = hasStandbys(config) && (await standby?.fence.check(message.destination));
     if (promotion) {
       if (await returnToDemoted(context, record, message, promotion)) return "acknowledge";
       pausedUntil.set(source, Date.now() + drainPauseMs);
@@ -162,7 +167,7 @@ export function startConsumer(
       const outcome = toOutcome(
         await runHandler(() => handler(received), stopping.signal, context.awsOptions),
       );
-      if ((standby || flow) && outcome === "acknowledge")
+      if ((hasStandbys(config) || flow) && outcome === "acknowledge")
         handled.set(record, { message, received });
       if (outcome === "acknowledge") noteFinished(record, message);
       return outcome;
@@ -171,7 +176,8 @@ export function startConsumer(
   }
 
   function noteFinished(record: TransportRecord, message: Message): void {
-    if (subscriptionQueue) receipts.set(record, inSubscription(message, subscriptionQueue));
+    if (subscriptionQueue && hasStandbys(config))
+      receipts.set(record, inSubscription(message, subscriptionQueue));
   }
 
   function download(message: Message): Promise<Message | undefined> {
@@ -184,7 +190,8 @@ export function startConsumer(
     if (message) flow.onUnhandled(toReceivedMessage(message, record.receiveCount));
   }
 
-  async function waitWhileFenced(source: PolledSource): Promise<void> {
+  async function prepareReceive(source: PolledSource): Promise<void> {
+    await watch.refresh();
     const pauseMs = (pausedUntil.get(source) ?? 0) - Date.now();
     if (pauseMs > 0) await sleep(pauseMs, stopping.signal);
     await standby?.fence.waitWhileDemoted(source.parts, stopping.signal);
@@ -216,10 +223,9 @@ export function startConsumer(
       sqs,
       receiveSqs,
       url: source.url,
-      isTagged: !source.destination && context.restriction?.isOn,
-      visibilitySeconds: source.destination
-        ? undefined
-        : getClientQueueVisibilitySeconds(context, spec),
+      isTagged: !source.destination && restrictsConsumers(config),
+      getVisibilitySeconds: () =>
+        source.destination ? undefined : getClientQueueVisibilitySeconds(context, spec),
       concurrency: concurrency ?? defaultConcurrency,
       sharedLimit,
       prefetchSize,
@@ -234,7 +240,7 @@ export function startConsumer(
       disconnected: context.disconnected,
       onBackgroundPoll: (finished) => backgroundPolls.push(finished),
       handle: (_, inFlight) => handleRecord(source, inFlight),
-      beforeReceive: standby && (() => waitWhileFenced(source)),
+      beforeReceive: () => prepareReceive(source),
       onUnhandled: (record) => onUnhandled(source, record),
       onDeleted,
       onDeleteFailed,

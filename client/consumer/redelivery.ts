@@ -144,7 +144,7 @@ export async function deadLetterUnrecoverable(delivery: Delivery, cause: Error):
   const { broker, headerEncoding } = delivery.context.config;
   const isVersion01 = headerEncoding === undefined;
   if (isVersion01) {
-    const remedy = `upgrade broker ${broker} from version 0.1 and reconnect to dead-letter it`;
+    const remedy = `upgrade broker ${broker} from version 0.1 to dead-letter it`;
     reportHandlerFailure(delivery, cause, `is unrecoverable but will be redelivered: ${remedy}`);
     return "retry";
   }

@@ -1,5 +1,4 @@
 import { connectionRows } from "../../core/broker/state/rows.ts";
-import { getConnectionSubject } from "../../core/broker/trust/consumer-approvals.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
@@ -12,18 +11,19 @@ import { checkConsumerArguments, checkSelector } from "../api/validation.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { onAbort } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
-import { proveGrants } from "../broker/grants.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { createClose } from "../handling/closing.ts";
 import { HomeConsumer } from "../home/consumer.ts";
 import { checkHomeConsumer } from "../home/refusals.ts";
 import type { MessageHandler } from "../message/handler.ts";
 import { controlOption } from "../worker/control.ts";
-import { type AnnouncedConsumer, Announcer } from "./announcer.ts";
+import { Announcer } from "./announcer.ts";
 import { type RunningConsumer, startConsumer } from "./consumer.ts";
 import { acquireDurable } from "./durable.ts";
 import { reportDurableElsewhere } from "./durable-elsewhere.ts";
 import { protectFifoOrder } from "./fifo-order.ts";
+import { FixedSettings } from "./fixed-settings.ts";
+import { type ProvenConsumer, proveNewConsumer, retryRefusedConsumers } from "./grant-proofs.ts";
 import { readBlockers, waitUntilReady } from "./ready.ts";
 import { buildSpec, type ConsumerOptions } from "./spec.ts";
 
@@ -33,11 +33,9 @@ import { buildSpec, type ConsumerOptions } from "./spec.ts";
  */
 const leaseRenewalMs = 60_000;
 
-interface Registration extends AnnouncedConsumer {
+interface Registration extends ProvenConsumer {
   /** Set once another connection has taken its subscription. */
   loss?: SpanMqError;
-  /** Set while its role lacks a grant. It is still announced, so that `status` shows it. */
-  denial?: SpanMqError | undefined;
   running?: RunningConsumer;
   /** Polls the queue of the consumer as the broker admitted it, unless it does so already. */
   follow?: ((admitted: ConsumerSpec) => Promise<void>) | undefined;
@@ -53,13 +51,24 @@ export class ConsumerRegistry {
   readonly #announcer: Announcer;
   readonly #withdrawals = new TaskSet();
   readonly #renewalTimer = setInterval(() => void this.#renewLease(), leaseRenewalMs).unref();
+  /** By consumer id. */
+  readonly #fixedSettings = new Map<string, FixedSettings>();
+  readonly #stopWatching: () => void;
   #createdCount = 0;
+  /** The consumers that wait for the broker's current configuration. */
+  #waitingCount = 0;
 
   /** @param closing Aborts when the connection starts to close. */
   constructor(context: ConnectionContext, closing: AbortSignal) {
     this.#context = context;
     this.#closing = closing;
     this.#announcer = new Announcer(context, this.#registrations);
+    this.#stopWatching = context.watch.onDeployment(() => {
+      for (const settings of this.#fixedSettings.values()) {
+        const change = settings.findChange();
+        if (change) context.onProblem(change);
+      }
+    });
   }
 
   get isEmpty(): boolean {
@@ -69,7 +78,10 @@ export class ConsumerRegistry {
   /** Describes what the consumers are still waiting for. */
   async listBlockers(): Promise<string[]> {
     this.checkGrants();
-    if ([...this.#registrations.values()].some(({ isPending }) => isPending))
+    if (
+      this.#waitingCount > 0 ||
+      [...this.#registrations.values()].some(({ isPending }) => isPending)
+    )
       return ["its consumers to be announced"];
     if (this.#registrations.size === 0) return this.listHomeBlockers();
     const repeat = (): void => this.repeatAnnouncement();
@@ -94,10 +106,13 @@ export class ConsumerRegistry {
     durable?: DurableKey,
   ): Promise<Consumer> {
     checkConsumerArguments(handler, options);
+    const reading = this.#context.watch.refresh();
+    if (reading !== undefined) await this.#waitToAdd(reading);
     options.signal?.throwIfAborted();
     let spec = this.#createSpec(destination, options, durable);
     const { config, homes } = this.#context;
     const homed = checkHomeConsumer(config, spec);
+    this.#fixSettings(spec, options);
     if (homed && homes) return this.#addAtHome(() => homes.locate(homed), spec, handler, options);
     if (isFifo(destination)) spec = await protectFifoOrder(this.#context, spec);
     return this.addSpec(spec, handler, options);
@@ -154,6 +169,7 @@ export class ConsumerRegistry {
   ): Promise<ConsumerSpec> {
     this.#announcer.hasExternal = true;
     let spec = this.#createSpec(destination, options, durable);
+    this.#fixSettings(spec, options);
     if (findHomedQueue(this.#context.config, destination))
       spec = { id: spec.id, destination: spec.destination, priority: 0 };
     else if (isFifo(destination)) spec = await protectFifoOrder(this.#context, spec);
@@ -202,6 +218,7 @@ export class ConsumerRegistry {
     for (const { running } of this.#registrations.values())
       if (running) this.#withdrawals.run(running.stop).catch(this.#context.onProblem);
     this.#registrations.clear();
+    this.#fixedSettings.clear();
   }
 
   /** Asks for an inbox, in this and every later announcement. Returns the sequence number. */
@@ -226,7 +243,7 @@ export class ConsumerRegistry {
 
   /** Tells the broker that the connection has closed. */
   async unregisterAll(): Promise<void> {
-    clearInterval(this.#renewalTimer);
+    this.abandon();
     this.#announcer.isClosed = true;
     try {
       if (this.#registrations.size > 0 || this.#announcer.hasInbox)
@@ -240,6 +257,24 @@ export class ConsumerRegistry {
   /** Ends the announcements without a last one, so the consumers stay until their lease ends. */
   abandon(): void {
     clearInterval(this.#renewalTimer);
+    this.#stopWatching();
+  }
+
+  async #waitToAdd(reading: Promise<void>): Promise<void> {
+    this.#waitingCount += 1;
+    await reading;
+    this.#waitingCount -= 1;
+    this.#closing.throwIfAborted();
+  }
+
+  #fixSettings(spec: ConsumerSpec, { exclusive }: ConsumerOptions): void {
+    const requested = {
+      id: spec.id,
+      destination: spec.destination,
+      priority: 0,
+      ...(exclusive && { exclusive }),
+    };
+    this.#fixedSettings.set(spec.id, new FixedSettings(requested, this.#context.config));
   }
 
   async #addAtHome(
@@ -259,7 +294,11 @@ export class ConsumerRegistry {
     });
     this.#homeConsumers.add(consumer);
     const close = createClose(
-      () => consumer.stop().then(() => void this.#homeConsumers.delete(consumer)),
+      async () => {
+        this.#fixedSettings.delete(spec.id);
+        await consumer.stop();
+        this.#homeConsumers.delete(consumer);
+      },
       options.signal,
       context.onProblem,
     );
@@ -285,16 +324,10 @@ export class ConsumerRegistry {
     signal: AbortSignal | undefined,
   ): Promise<ConsumerSpec> {
     const { spec } = registration;
-    const { restriction, onProblem } = this.#context;
-    if (restriction) {
-      registration.isPending = true;
-      await restriction.refresh();
-      if (restriction.isOn) await this.#proveGrants(registration);
-      registration.isPending = false;
-    }
+    await proveNewConsumer(this.#context, this.#announcer, registration);
     if (!isDurable(spec)) {
       await this.#announcer.announce();
-      if (registration.denial) onProblem(registration.denial);
+      if (registration.denial) this.#context.onProblem(registration.denial);
       return spec;
     }
     if (registration.denial) throw registration.denial;
@@ -305,13 +338,9 @@ export class ConsumerRegistry {
     return admitted;
   }
 
-  async #proveGrants(registration: Registration): Promise<void> {
-    const subject = getConnectionSubject(this.#announcer.approvalToken);
-    registration.denial = await proveGrants(this.#context, registration.spec, subject);
-  }
-
   async #remove(registration: Registration): Promise<void> {
     registration.follow = undefined;
+    this.#fixedSettings.delete(registration.spec.id);
     await this.#stop(registration);
     if (this.#registrations.delete(registration.spec.id)) await this.#announcer.announce();
   }
@@ -323,6 +352,8 @@ export class ConsumerRegistry {
 
   async #renewLease(): Promise<void> {
     if (this.#registrations.size === 0 && !this.#announcer.hasInbox) return;
+    // A consumer whose caller polls has no other reason to read.
+    void this.#context.watch.refresh();
     const report = (
       code: "ANNOUNCE_FAILED" | "STORE_UNAVAILABLE",
       task: string,
@@ -335,24 +366,14 @@ export class ConsumerRegistry {
       this.#announcer
         .announce()
         .catch((cause) => report("ANNOUNCE_FAILED", "renew the connection's lease", cause)),
-      Promise.all([this.#followSubscriptions(), this.#retryRefused()]).catch((cause) => {
+      Promise.all([
+        this.#followSubscriptions(),
+        retryRefusedConsumers(this.#context, this.#announcer, this.#registrations),
+      ]).catch((cause) => {
         const code = cause?.code === "ANNOUNCE_FAILED" ? cause.code : "STORE_UNAVAILABLE";
         report(code, "check the connection's consumers in the broker's state table", cause);
       }),
     ]);
-  }
-
-  /** The role may have got its grant since, or a table restore may have lost the approval. */
-  async #retryRefused(): Promise<void> {
-    const { id, stateStore, restriction } = this.#context;
-    if (!restriction?.isOn) return;
-    const { refused = [] } = (await connectionRows(stateStore).read(id))?.value ?? {};
-    const ids = refused.filter(({ missingGrant }) => missingGrant).map(({ consumer }) => consumer);
-    const retried = [...this.#registrations.values()].filter(
-      ({ spec, denial }) => denial || ids.includes(spec.id),
-    );
-    for (const registration of retried) await this.#proveGrants(registration);
-    if (retried.some(({ denial }) => !denial)) await this.#announcer.announce();
   }
 
   /**

@@ -1,4 +1,5 @@
 import { findHomedQueue } from "../../core/config/homes.ts";
+import { hasStandbys } from "../../core/config/standby.ts";
 import { splitComposite } from "../../core/destination/composite.ts";
 import type { Destination } from "../../core/destination/destination.ts";
 import type { EventSender, OutgoingEvent } from "../../core/model/event-senders.ts";
@@ -47,7 +48,7 @@ export class BrokerSession {
    * SQS, Lambda and DynamoDB with the permissions that every client has.
    */
   async checkHealth(signal: AbortSignal): Promise<void> {
-    const { events, stateStore } = this.context;
+    const { events, stateStore, watch, config } = this.context;
     signal.throwIfAborted();
     this.#healthCheckCount += 1;
     const state = {
@@ -62,7 +63,7 @@ export class BrokerSession {
       const stored = await stateStore.read("connection", "", state.connection);
       return stored !== undefined && stored.value.counter >= state.counter;
     }, [signal]);
-    await this.context.standby?.watch.refresh(maxPromotionAgeMs);
+    await watch.refresh(hasStandbys(config) ? maxPromotionAgeMs : undefined);
   }
 
   /**
@@ -70,11 +71,12 @@ export class BrokerSession {
    * queue with a home does not count, because its consumers follow it from any broker.
    */
   findSuccessor(destinations: readonly Destination[]): string | undefined {
-    const state = this.context.standby?.watch.latest;
+    const state = this.context.watch.latest;
+    if (!hasStandbys(state.config)) return undefined;
     return destinations
       .flatMap(splitComposite)
       .filter((queue) => !findHomedQueue(this.context.config, queue))
-      .map((queue) => state && findCoveringPromotion(state, state.config.broker, queue)?.to)
+      .map((queue) => findCoveringPromotion(state, state.config.broker, queue)?.to)
       .find((broker) => broker !== undefined);
   }
 

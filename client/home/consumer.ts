@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import pLimit, { type LimitFunction } from "p-limit";
 import { isAccessDenied } from "../../aws/errors.ts";
 import { ownerRows } from "../../core/broker/state/rows.ts";
+import { restrictsConsumers } from "../../core/broker/trust/consumer-approvals.ts";
 import { findVisibilitySeconds } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import type { BrokerId } from "../../core/ids.ts";
@@ -91,7 +92,9 @@ export class HomeConsumer {
   /** With `restrictConsumers`, set while IAM keeps the role from the queue's home. */
   get denial(): SpanMqError | undefined {
     const { context, spec } = this.#request;
-    const isRestricted = context.restriction?.isOn || this.#home?.restriction?.isOn;
+    const isRestricted = [context, this.#home].some(
+      (each) => each && restrictsConsumers(each.config),
+    );
     if (!isRestricted || !isAccessDenied(this.#failure)) return undefined;
     return missingGrantError(context.config.broker, spec.destination, this.#failure);
   }
@@ -130,6 +133,7 @@ export class HomeConsumer {
       const home = await this.#request.locateHome();
       if (home !== this.#home) this.#stopPolling();
       this.#home = home;
+      void home.watch.refresh();
       this.#spec = applyOwnershipPolicy(this.#spec, home.config.destinationPolicies);
       if (this.#isStopping && !this.#mayPoll) return;
       // A paused consumer keeps the ownership that it has, but does not take over.
@@ -225,7 +229,7 @@ function toPollerContext(own: ConnectionContext, home: ConnectionContext): Conne
     id: createConnectionId(),
     awsOptions: own.awsOptions,
     onProblem: own.onProblem,
-    standby: standby && { ...standby, fence: new Fence(standby.watch, () => {}) },
+    standby: standby && { ...standby, fence: new Fence(home.watch, () => {}) },
   };
 }
 

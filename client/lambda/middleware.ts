@@ -244,7 +244,7 @@ function toBatchResponse({ pending }: Batch): SQSBatchResponse {
 }
 
 /**
- * Reads the broker's configuration and keys once. After a failure, the next call tries again. A test
+ * Connects once, and then follows deployments. After a failure, the next call tries again. A test
  * event brings its own broker, and memory replaces the table of `once`.
  */
 function createSetupLoader(
@@ -277,6 +277,7 @@ function createSetupLoader(
         awsOptions,
       };
     }
+    await context.watch.refresh();
     return { context, onceOptions: options.once, ...checks };
   };
 }

@@ -48,7 +48,7 @@ export function onceInLambda(
   const { signedBy, onProblem = printProblem, timeoutMarginMs, ...onceOptions } = options;
   checkInteger("timeoutMarginMs", timeoutMarginMs, 0);
   const getMessageId = signedBy
-    ? createSignedIdReader(signedBy)
+    ? createSignedIdReader(signedBy, guardProblemListener(onProblem))
     : async ({ messageId }: SQSRecord) => messageId;
   const deadLetter = signedBy && createDeadLetterSender(signedBy, guardProblemListener(onProblem));
   const handleOnce = once(
@@ -117,6 +117,7 @@ function createDeadLetterSender(
   return async (sqsRecord, cause) => {
     try {
       context ??= await openContext(broker, connectionId("lambda"), onProblem);
+      await context.watch.refresh();
       const record = readEventRecords({ Records: [sqsRecord] })[0] as EventRecord;
       const message = decodeEventRecord(context, record);
       const destination = toDestinationKey(message.destination);

@@ -1,4 +1,5 @@
 import type { SQSBatchResponse } from "aws-lambda";
+import { hasStandbys } from "../../core/config/standby.ts";
 import type { Batch } from "./batch.ts";
 
 /** One second for the standby, and one for the broker if the standby does not answer. */
@@ -22,7 +23,7 @@ export function sendReceiptsOnReturn(
   getRemainingMs: () => number,
 ): SQSBatchResponse {
   const receipts = context.standby?.receipts;
-  if (!receipts) return response;
+  if (!receipts || !hasStandbys(context.config)) return response;
 
   const finish = async (resolve: (response: SQSBatchResponse) => void): Promise<void> => {
     Reflect.deleteProperty(response, "then");

@@ -1,8 +1,6 @@
 import type { SQSRecord } from "aws-lambda";
-import { createAddressResolver } from "../../aws/addresses.ts";
-import { createVerifier, sha256 } from "../../aws/crypto/keys.ts";
+import { sha256 } from "../../aws/crypto/keys.ts";
 import { fromLambdaRecord } from "../../aws/lambda/event-records.ts";
-import { listBridgeOwners } from "../../core/broker/bridge-owners.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import {
@@ -11,6 +9,7 @@ import {
   readSignedEnvelopeHeader,
 } from "../../core/message/decode/decode.ts";
 import type { BrokerOptions } from "../api/options.ts";
+import { followBroker } from "../broker/follow.ts";
 import { findBroker } from "../broker/lookup.ts";
 
 /**
@@ -23,10 +22,11 @@ import { findBroker } from "../broker/lookup.ts";
  */
 export function createSignedIdReader(
   options: BrokerOptions,
+  onProblem: (problem: Error) => void,
 ): (record: SQSRecord) => Promise<string> {
   let pendingReader: ReturnType<typeof loadIdReader> | undefined;
   return async (record) => {
-    pendingReader ??= loadIdReader(options);
+    pendingReader ??= loadIdReader(options, onProblem);
     const readId = await pendingReader.catch((cause: unknown) => {
       pendingReader = undefined;
       throw cause;
@@ -35,18 +35,25 @@ export function createSignedIdReader(
   };
 }
 
-async function loadIdReader(options: BrokerOptions): Promise<(record: SQSRecord) => string> {
-  const { config, keys, peerKeys } = await findBroker(options);
-  const { own } = createAddressResolver(config, sha256);
+async function loadIdReader(
+  options: BrokerOptions,
+  onProblem: (problem: Error) => void,
+): Promise<(record: SQSRecord) => Promise<string>> {
+  const { watch, config, addresses, verify, bridgeOwners } = followBroker(
+    await findBroker(options),
+    onProblem,
+  );
   const verification = {
     self: config.broker,
     hash: sha256,
-    verify: createVerifier(keys),
+    verify,
     // Also trust the signatures of other brokers whose JMS bridges deliver here.
-    owners: listBridgeOwners({ config, peerKeys }, createVerifier),
+    owners: bridgeOwners,
   };
-  const topicOf = (arn: string) => parseTopicArn(config.network, own, arn);
-  return (record: SQSRecord): string => {
+  const topicOf = (arn: string) => parseTopicArn(config.network, addresses.own, arn);
+  return async (record) => {
+    await watch.refresh();
+    const { own } = addresses;
     const transportRecord = fromLambdaRecord(record);
     // `clientQueue("")` is the name prefix of the queues that the broker creates for its clients.
     const isSubscription = record.eventSourceARN.startsWith(own.queueArn(own.clientQueue("")));

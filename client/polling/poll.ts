@@ -18,7 +18,9 @@ const maxUncountedFollowers = 100;
 /** The part of p-limit that is used here. It is bundled, so published types cannot import it. */
 type LimitFunction = <T>(task: () => Promise<T>) => Promise<T>;
 
-export interface PollOptions extends ReceiverOptions, InFlightOptions {
+export interface PollOptions extends ReceiverOptions, Omit<InFlightOptions, "visibilitySeconds"> {
+  /** Overrides the queue's visibility timeout. It is asked for each receive. */
+  readonly getVisibilitySeconds?: () => number | undefined;
   readonly sqs: SQSClient;
   /** The number of handler slots for this queue. */
   readonly concurrency: number;
@@ -93,10 +95,16 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     if (options.beforeReceive) await options.beforeReceive();
     maxSize = await queue.getMaxReceiveSize();
     const isStopped = signal.aborted || control?.isPaused;
-    const received = isStopped ? [] : await polls.run(() => receive(Math.min(size, maxSize)));
+    const visibilitySeconds = options.getVisibilitySeconds?.();
+    const wanted = { maxMessages: Math.min(size, maxSize), visibilitySeconds };
+    const received = isStopped ? [] : await polls.run(() => receive(wanted));
     load.receives -= 1;
     load.requestedMessages -= size;
-    const messages = received.map((message) => new InFlightMessage(message, queue, options));
+    const { maxExtensionMs, onProblem } = options;
+    const inFlightOptions = { visibilitySeconds, maxExtensionMs, onProblem };
+    const messages = received.map(
+      (message) => new InFlightMessage(message, queue, inFlightOptions),
+    );
     // FIFO batches never overlap, because responses could arrive out of order. Single messages
     // may, because SQS returns no other message of a group while one is in flight.
     const isFull = messages.length === maxSize && (maxSize === 1 || messages.every(isStandard));

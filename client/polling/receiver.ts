@@ -18,11 +18,15 @@ const queueCreationTimeoutMs = 60_000;
 /** A queue that becomes needed just before a check still has the rest of the timeout to appear. */
 const needCheckMs = queueCreationTimeoutMs / 2;
 
+interface ReceiveRequest {
+  readonly maxMessages: number;
+  /** Overrides the queue's visibility timeout. */
+  readonly visibilitySeconds?: number | undefined;
+}
+
 export interface ReceiverOptions {
   readonly receiveSqs: SQSClient;
   readonly url: string;
-  /** Overrides the queue's visibility timeout. */
-  readonly visibilitySeconds?: number | undefined;
   readonly waitTimeSeconds?: number | undefined;
   /** IAM checks the queue's tag, so it denies polls until the queue and its tag are in effect. */
   readonly isTagged?: boolean | undefined;
@@ -54,9 +58,8 @@ export interface ReceiverOptions {
 export function createReceiver(
   options: ReceiverOptions,
   hasPrefetched: () => boolean = () => false,
-): (maxMessages: number) => Promise<Message[]> {
-  const { receiveSqs, url, waitTimeSeconds, visibilitySeconds, signal, onProblem, onMissing } =
-    options;
+): (wanted: ReceiveRequest) => Promise<Message[]> {
+  const { receiveSqs, url, waitTimeSeconds, signal, onProblem, onMissing } = options;
   // Shutdown gives all active polls the same deadline, and polls that share a signal cost less.
   const activePolls = createSharedController();
   let idleMs = 0;
@@ -64,14 +67,14 @@ export function createReceiver(
   let deniedSince: number | undefined;
   let missing: { readonly since: number; isReported: boolean } | undefined;
 
-  async function receive(maxMessages: number): Promise<Message[]> {
+  async function receive(wanted: ReceiveRequest): Promise<Message[]> {
     options.monitor?.noteStart();
     try {
       const startedAt = Date.now();
       const isIdle = waitTimeSeconds === undefined && idleMs >= idleAfterMs;
       const messages = await (isIdle
-        ? pollIdleQueue(maxMessages)
-        : requestMessages(maxMessages, waitTimeSeconds ?? activeWaitSeconds, activePolls));
+        ? pollIdleQueue(wanted)
+        : requestMessages(wanted, waitTimeSeconds ?? activeWaitSeconds, activePolls));
       options.monitor?.noteSuccess();
       missing = undefined;
       deniedSince = undefined;
@@ -89,10 +92,10 @@ export function createReceiver(
     }
   }
 
-  async function pollIdleQueue(maxMessages: number): Promise<Message[]> {
+  async function pollIdleQueue(wanted: ReceiveRequest): Promise<Message[]> {
     const request = new AbortController();
     const stopped = withResolvers<undefined>();
-    const poll = requestMessages(maxMessages, idleWaitSeconds, request).finally(
+    const poll = requestMessages(wanted, idleWaitSeconds, request).finally(
       onAbort(options.disconnected ?? signal, () => request.abort()),
     );
     const removeListener = onAbort(signal, () => stopped.resolve(undefined));
@@ -110,7 +113,7 @@ export function createReceiver(
   }
 
   async function requestMessages(
-    maxMessages: number,
+    { maxMessages, visibilitySeconds }: ReceiveRequest,
     waitSeconds: number,
     request: AbortController,
   ): Promise<Message[]> {

@@ -11,7 +11,6 @@ import { isPattern } from "../../core/destination/filter.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { chooseSendMethod, parseDestinationOrTemporary } from "../message/outgoing.ts";
-import { BrokerWatch, maxConfigAgeMs } from "../standby/broker-watch.ts";
 
 const maxIdLength = 256;
 /** The ids of today's sends. AWS does not promise UUIDs, so another form is only reported. */
@@ -21,10 +20,6 @@ const usualId = /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(dedup|direct)-[0-9
 export function createCanceller(
   context: ConnectionContext,
 ): (destination: string, id: string) => Promise<void> {
-  // A standby that is added after the connection has opened must be told too.
-  const watch =
-    context.standby?.watch ?? new BrokerWatch(context, context.stateStore, context.onProblem);
-
   let hasReportedId = false;
 
   function reportUnusualId(id: string): void {
@@ -38,7 +33,7 @@ export function createCanceller(
 
   async function cancelAt(destination: Destination, id: string, at: number): Promise<void> {
     const markers = splitComposite(destination).map((part) => ({ id, destination: part, at }));
-    const failure = await writeMarkers(context, watch.latest.config, markers);
+    const failure = await writeMarkers(context, context.config, markers);
     if (failure === undefined) return;
     throw new SpanMqError(
       `message ${id} of ${toDestinationKey(destination)} is cancelled ${failure}`,
@@ -51,8 +46,8 @@ export function createCanceller(
     const destinations = listMeanings(name);
     checkMessageId(id);
     reportUnusualId(id);
+    await context.watch.refresh();
     context.requireFeature("cancellation", "cancelScheduled");
-    await watch.refresh(maxConfigAgeMs);
     const results = await Promise.allSettled(destinations.map((each) => cancelAt(each, id, at)));
     await waitUntilAfter(at);
     const errors = results.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));

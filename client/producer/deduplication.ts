@@ -32,7 +32,7 @@ export function applyDeduplicationId(
   if (unaudited)
     throw new SpanMqError(
       `deduplicationId needs the audit, which broker ${config.broker} has turned off for ` +
-        `${toDestinationKey(unaudited)}: remove "enableAudit": false from its policy, and reconnect`,
+        `${toDestinationKey(unaudited)}: remove "enableAudit": false from its policy`,
       { code: "INVALID_ARGUMENT" },
     );
   return { ...message, deduplicationId };

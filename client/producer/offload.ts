@@ -13,15 +13,16 @@ type Send<Result> = (message: ProducerMessage, traced?: ProducerMessage) => Prom
 
 /**
  * Returns a function that wraps a send, so that a body that does not fit goes to the broker's
- * bucket. Without `largeMessages`, it returns the send unchanged.
+ * bucket. Without `largeMessages`, it only sends.
  */
 export function createOffloader({
   config,
   addresses,
   bodies,
 }: ConnectionContext): <Result>(send: Send<Result>) => Send<Result> {
-  if (!hasLargeMessages(config)) return (send) => send;
   const fifoSends = new TaskSet();
+  // An upload can outlast the deployment that turns `largeMessages` off.
+  let hasBeenEnabled = false;
 
   async function sendOrOffload<Result>(
     send: Send<Result>,
@@ -38,9 +39,13 @@ export function createOffloader({
   }
 
   return (send) => (message, traced) => {
+    const isEnabled = hasLargeMessages(config);
+    hasBeenEnabled ||= isEnabled;
+    if (!hasBeenEnabled) return send(message, traced);
     const { destination, groupId = "" } = message;
     const body = copyBody(message.body);
-    const run = () => sendOrOffload(send, { ...message, body }, traced && { ...traced, body });
+    const versions = [{ ...message, body }, traced && { ...traced, body }] as const;
+    const run = () => (isEnabled ? sendOrOffload(send, ...versions) : send(...versions));
     // A small message must not overtake one of its group that is still uploading.
     return isFifoDestination(destination)
       ? fifoSends.run(run, `${toDestinationKey(destination)} ${groupId}`)

@@ -3,9 +3,12 @@ import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { isNotFoundError } from "../../aws/errors.ts";
 import { countWireBytes, toQueueFields, toTopicFields } from "../../aws/transport/codec.ts";
+import { topicEncoding } from "../../core/broker/header-encoding.ts";
 import { viewRows } from "../../core/broker/state/rows.ts";
 import { canAutoCreate, isDeclaredOrCreatable } from "../../core/config/auto-create.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { withTopicGroup } from "../../core/config/deployment/fair-topics.ts";
+import { hasStandbys } from "../../core/config/standby.ts";
 import { includesTopic, isComposite, splitComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
@@ -26,7 +29,7 @@ import type { AcceptedMessage } from "../../core/standby/client/copies.ts";
 import { waitUntil } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
-import { copyBody, snapshotBody } from "../large/snapshot.ts";
+import { copyBody } from "../large/snapshot.ts";
 import {
   isFifoDestination,
   parseDestinationOrTemporary,
@@ -45,6 +48,7 @@ import {
 import { createPropertyChecker } from "../warnings/broker-properties.ts";
 import { createTypoChecker } from "../warnings/mistyped-destinations.ts";
 import { applyDeduplicationId, createIngressRule } from "./deduplication.ts";
+import { createConfigWaiter } from "./fresh-config.ts";
 import { createOffloader } from "./offload.ts";
 import { applySchedule, createIgnoredDelayReporter } from "./schedule.ts";
 import { applySendToken, findStableId } from "./send-token.ts";
@@ -66,6 +70,12 @@ interface Encoded {
   readonly wire: WireMessage;
   /** The size that counts towards the limit. */
   readonly bytes: number;
+}
+
+/** What stays the same from the start of a send to its end. */
+interface Call {
+  readonly linger: Linger | undefined;
+  readonly config: BrokerConfig;
 }
 
 /** Each method resolves when the broker has accepted the message. */
@@ -97,13 +107,14 @@ export interface Submission {
  * `stableMessageIds`, the retry carries the same token, so both copies have one id.
  */
 export function createProducer(context: ConnectionContext): Producer {
-  const { config, addresses, sendSqs, sns, direct } = context;
+  const { watch, config, addresses, sendSqs, sns, direct } = context;
   const { own } = addresses;
   const sendStandard = createQueueSender(sendSqs, getQueueEndpoint(own, own.ingressQueue).url);
   const sendFifo = createQueueSender(sendSqs, getQueueEndpoint(own, own.ingressFifoQueue).url);
   const checkTypos = createTypoChecker(config, context.onProblem);
   const checkProperties = createPropertyChecker(context.onProblem);
   const reportIgnoredDelay = createIgnoredDelayReporter(context.onProblem);
+  const withFreshConfig = createConfigWaiter(watch);
   const withOffload = createOffloader(context);
   const isDeduplicatedAtIngress = createIngressRule();
   const topicSenders = new Map<string, TopicSender>();
@@ -117,10 +128,12 @@ export function createProducer(context: ConnectionContext): Producer {
     linger?: Linger,
   ): Promise<Submission> {
     const message = buildMessage(parseTarget(queue, "queue"), body, options);
+    checkDeclared(config, message.destination);
+    const call = { linger, config: watch.latest.config };
     return traceSend(
       config.broker,
       message,
-      withOffload((...versions) => sendToQueue(linger, ...versions)),
+      withOffload((...versions) => sendToQueue(call, ...versions)),
     );
   }
 
@@ -131,19 +144,19 @@ export function createProducer(context: ConnectionContext): Producer {
     linger?: Linger,
   ): Promise<Submission> {
     const topic = parseTarget(name, "topic");
-    // Encoding happens after an await, by which time the caller may have reused its buffer.
-    const snapshot = snapshotBody(body);
-    const message = { connection: context.id, ...buildMessage(topic, snapshot, options) };
+    const message = { connection: context.id, ...buildMessage(topic, body, options) };
     const needsBroker =
       isDeduplicatedAtIngress(message) ||
       isComposite(topic) ||
       isTemporary(topic) ||
       isScheduled(message);
+    if (needsBroker) checkDeclared(config, topic);
+    const call = { linger, config: watch.latest.config };
     const submit = needsBroker ? sendToIngress : publishToTopic;
     return traceSend(
       config.broker,
       message,
-      withOffload((...versions) => submit(linger, ...versions)),
+      withOffload((...versions) => submit(call, ...versions)),
     );
   }
 
@@ -170,29 +183,29 @@ export function createProducer(context: ConnectionContext): Producer {
 
   /** Tries a `direct` queue first. If that send is in doubt, a duplicate has the same id. */
   async function sendToQueue(
-    linger: Linger | undefined,
+    call: Call,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
-    if (!direct?.isEligible(message)) return sendToIngress(linger, message, traced);
+    if (!direct?.isEligible(message)) return sendToIngress(call, message, traced);
     const identity = message.token ? {} : { directId: toDirectId(randomUUID()) };
     // The fallback is encoded after an await, by which time the caller may have reused its buffer.
     const fields = { ...identity, body: copyBody(message.body) };
     const versions = [{ ...message, ...fields }, traced && { ...traced, ...fields }] as const;
     const { wire, bytes } = encodeWithinLimit(...versions, encodeForDirectSend);
-    if (!(await direct.trySend(message.destination, wire, bytes, linger)))
-      return sendToIngress(linger, ...versions);
+    if (!(await direct.trySend(message.destination, wire, bytes, call.linger)))
+      return sendToIngress(call, ...versions);
     const messageId = findStableId(versions[0], wire) as string;
     return { messageId, complete: async () => messageId };
   }
 
   async function publishToTopic(
-    linger: Linger | undefined,
+    call: Call,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
     const { destination: topic } = message;
-    const encoding = await context.getTopicEncoding();
+    const encoding = topicEncoding(watch.latest);
     const { wire, bytes } = encodeWithinLimit(message, traced, (version) => {
       const wire = encodePublish(version, encoding);
       return { wire, bytes: countWireBytes(wire) };
@@ -202,12 +215,12 @@ export function createProducer(context: ConnectionContext): Producer {
       ...(isFifoDestination(topic) && fifoFields(getMessageGroup(message, sha256))),
     };
     const sendToTopic = getTopicSender(topic);
-    const accepted = await sendToTopic(entry, bytes, linger).catch(async (error: unknown) => {
+    const accepted = await sendToTopic(entry, bytes, call.linger).catch(async (error: unknown) => {
       if (!isNotFoundError(error)) throw error;
       await createTopicOnce(topic);
       return sendToTopic(entry, bytes);
     });
-    return toSubmission(message, { wire, via: "topic" }, accepted);
+    return toSubmission(call, message, { wire, via: "topic" }, accepted);
   }
 
   /**
@@ -215,28 +228,25 @@ export function createProducer(context: ConnectionContext): Producer {
    * a message for each part of a composite destination (`a,b`).
    */
   async function sendToIngress(
-    linger: Linger | undefined,
+    call: Call,
     message: ProducerMessage,
     traced?: ProducerMessage,
   ): Promise<Submission> {
     const { destination } = message;
     const { wire, bytes } = encodeWithinLimit(message, traced, encodeForIngress);
-    const undeclared = splitComposite(destination).find(
-      (part) => isFifo(part) && !isDeclaredOrCreatable(config, part),
-    );
-    if (undeclared) throw undeclaredError(config.broker, undeclared);
     const entry = toQueueFields(wire);
     const accepted = isFifoDestination(destination)
       ? await sendFifo(
           { ...entry, ...fifoFields(getSharedQueueGroup(message, sha256)) },
           bytes,
-          linger,
+          call.linger,
         )
-      : await sendStandard(Object.assign(entry, fairQueueFields(destination)), bytes, linger);
-    return toSubmission(message, { wire, via: "ingress" }, accepted);
+      : await sendStandard(Object.assign(entry, fairQueueFields(destination)), bytes, call.linger);
+    return toSubmission(call, message, { wire, via: "ingress" }, accepted);
   }
 
   function toSubmission(
+    call: Call,
     message: ProducerMessage,
     sent: Pick<AcceptedMessage, "wire" | "via">,
     { MessageId = "", SequenceNumber: sequenceNumber }: Accepted,
@@ -246,9 +256,9 @@ export function createProducer(context: ConnectionContext): Producer {
     return {
       messageId: id,
       async complete(options) {
-        if (!context.standby) return id;
+        if (!context.standby || !hasStandbys(call.config)) return id;
         const accepted = { ...sent, destination, id, sequenceNumber, sentAt: Date.now() };
-        await context.standby.copies.protect(accepted, continuesUnprotected(options));
+        await context.standby.copies.protect(accepted, call.config, continuesUnprotected(options));
         return id;
       },
     };
@@ -271,7 +281,15 @@ export function createProducer(context: ConnectionContext): Producer {
     return creation;
   }
 
-  return { send, publish };
+  return { send: withFreshConfig(send), publish: withFreshConfig(publish) };
+}
+
+/** The broker creates no FIFO destination on first use. */
+export function checkDeclared(config: BrokerConfig, destination: Destination): void {
+  const undeclared = splitComposite(destination).find(
+    (part) => isFifo(part) && !isDeclaredOrCreatable(config, part),
+  );
+  if (undeclared) throw undeclaredError(config.broker, undeclared);
 }
 
 /** Asks the broker to create a topic, and waits until its subscriptions are in effect. */
@@ -344,7 +362,7 @@ function checkBytes(message: ProducerMessage, bytes: number): void {
   if (bytes <= maxMessageBytes[kind]) return;
   const remedy = readPointer(message)
     ? "move data from its properties into its body"
-    : 'for bodies up to 100 MB, set "largeMessages": true on the broker and connect again';
+    : 'for bodies up to 100 MB, set "largeMessages": true on the broker';
   throw new SpanMqError(
     `the message has ${bytes} bytes with its header, and the limit for ${kind} is ` +
       `${maxMessageBytes[kind]}: ${remedy}`,

@@ -1,16 +1,19 @@
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { describeError } from "../../core/broker/health/faults.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { getBodyBucket } from "../../core/config/large-messages.ts";
+import { findStandby } from "../../core/config/standby.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import { readPointer } from "../../core/message/formats/pointer.ts";
 import type { BodyStore } from "../../core/ports/bodies.ts";
 import type { JournalSender } from "../../core/ports/journal.ts";
 import { type AcceptedMessage, buildSyncCopies } from "../../core/standby/client/copies.ts";
+import { maxPromotionAgeMs } from "../../core/standby/client/fencing.ts";
 import { sendEntries } from "../../core/standby/client/journal.ts";
 import type { JournalEntry } from "../../core/standby/entries.ts";
+import type { BrokerWatch } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
-import { type BrokerWatch, maxConfigAgeMs } from "./broker-watch.ts";
 import { HangBreaker } from "./hang-breaker.ts";
 
 const timeoutsMs = { journal: 5_000, bucket: 60_000 };
@@ -58,16 +61,23 @@ export class CopySender {
   /**
    * Resolves once each `sync` standby of the message has a copy.
    *
+   * @param config The configuration when the send started, so that a new standby cannot fail it.
    * @throws UnprotectedError if a copy fails, unless its policy or `mayContinue` says to continue.
    */
-  async protect(accepted: AcceptedMessage, mayContinue = false): Promise<void> {
-    await this.#watch.refresh(maxConfigAgeMs);
-    const { config } = this.#watch.latest;
+  async protect(
+    accepted: AcceptedMessage,
+    config: BrokerConfig,
+    mayContinue: boolean,
+  ): Promise<void> {
     const sends = buildSyncCopies(config, accepted, sha256).map(async ({ policy, copy }) => {
       const pointer = readPointer(copy.message);
-      const bodyFailure = pointer && (await this.#copyBody(policy.broker, pointer.key));
+      const bodyFailure = pointer && (await this.#copyBody(config, policy.broker, pointer.key));
       const why = bodyFailure ?? (await this.#sendCopy(policy.broker, copy));
       if (why === undefined) return;
+      // A deployment may have removed the standby, and its journal with it.
+      await this.#watch.refresh(maxPromotionAgeMs);
+      const current = findStandby(this.#watch.config, config.broker, copy.message.destination);
+      if (current?.mode !== "sync") return;
       const error = new UnprotectedError(
         `message ${accepted.id} of ${toDestinationKey(copy.message.destination)} is accepted, ` +
           `but unprotected: standby ${policy.broker} did not confirm its copy (${why}). ` +
@@ -81,10 +91,13 @@ export class CopySender {
   }
 
   /** Has S3 copy a large message's body to the standby. Returns the reason for a failure. */
-  async #copyBody(standby: BrokerId, key: string): Promise<string | undefined> {
+  async #copyBody(
+    config: BrokerConfig,
+    standby: BrokerId,
+    key: string,
+  ): Promise<string | undefined> {
     const { knownFailure } = this.#getBreaker(standby, "journal");
     if (knownFailure !== undefined) return knownFailure;
-    const { config } = this.#watch.latest;
     const from = { bucket: getBodyBucket(config, config.broker, sha256), key };
     const to = { bucket: getBodyBucket(config, standby, sha256), key };
     const why = await this.#getBreaker(standby, "bucket").call(

@@ -1,11 +1,12 @@
+import { hasStandbys } from "../../core/config/standby.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { isPattern } from "../../core/destination/filter.ts";
 import { canBeDemoted, maxPromotionAgeMs } from "../../core/standby/client/fencing.ts";
 import { findDemotion } from "../../core/standby/promotion/demotion.ts";
 import type { Promotion } from "../../core/standby/promotion/promotion.ts";
 import { sleep } from "../async/waiting.ts";
+import { type BrokerWatch, maxConfigAgeMs } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
-import { type BrokerWatch, maxConfigAgeMs } from "./broker-watch.ts";
 
 /** Keeps consumers from handling the messages of queues that a promotion has taken away. */
 export class Fence {
@@ -21,16 +22,13 @@ export class Fence {
   /** Returns the promotion that applies to a queue, as far as the connection knows. */
   find(queue: Destination): Promotion | undefined {
     const { latest } = this.#watch;
+    if (!hasStandbys(latest.config)) return undefined;
     return findDemotion(latest, latest.config.broker, queue);
   }
 
   /** Like `find`, with current knowledge. It reports each promotion once per queue. */
   async check(queue: Destination, advice = ""): Promise<Promotion | undefined> {
-    if (queue.kind !== "queue") {
-      // A durable subscriber must learn that its topic has become protected, to send receipts.
-      void this.#watch.refresh(maxConfigAgeMs);
-      return undefined;
-    }
+    if (queue.kind !== "queue" || !hasStandbys(this.#watch.config)) return undefined;
     const isAtRisk = canBeDemoted(this.#watch.latest.config, queue);
     await this.#watch.refresh(isAtRisk ? maxPromotionAgeMs : maxConfigAgeMs);
     const promotion = this.find(queue);

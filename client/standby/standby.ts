@@ -6,7 +6,6 @@ import { sendInGroups, sendToQueue } from "../../aws/transport/send.ts";
 import { withTopicGroup } from "../../core/config/deployment/fair-topics.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
-import type { StateStore } from "../../core/model/state-store.ts";
 import type { BodyStore } from "../../core/ports/bodies.ts";
 import type { JournalSend, JournalSender } from "../../core/ports/journal.ts";
 import type { SendResult } from "../../core/ports/send.ts";
@@ -18,14 +17,13 @@ import {
 } from "../../core/standby/client/receipts.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { withDeadline } from "../async/waiting.ts";
+import type { BrokerWatch } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
-import { BrokerWatch, maxConfigAgeMs } from "./broker-watch.ts";
 import { CopySender } from "./copy-sender.ts";
 import { Fence } from "./fence.ts";
 
-/** What a connection does in a network that has a standby. */
+/** What a connection does for standbys. Without one, it makes no calls. */
 export interface StandbyClient {
-  readonly watch: BrokerWatch;
   readonly copies: CopySender;
   readonly receipts: ReceiptSender;
   readonly fence: Fence;
@@ -40,17 +38,13 @@ const receiptsTenant = { kind: "topic", name: "SpanMQ.Receipts" } as const;
 
 const flushTimeoutMs = 3_000;
 
-/** Returns `undefined` if the network has no standby. Its connections make no calls for one. */
 export function createStandbyClient(
-  broker: Pick<BrokerRecord, "config" | "features" | "promotions">,
-  stateStore: StateStore,
+  watch: BrokerWatch,
   sqs: JournalSenderOptions["sqs"],
   onProblem: (problem: Error) => void,
   bodies: BodyStore,
   disconnected?: AbortSignal,
-): StandbyClient | undefined {
-  if (!broker.config.primaries?.length) return undefined;
-  const watch = new BrokerWatch(broker, stateStore, onProblem);
+): StandbyClient {
   const journal = createJournalSender({
     // A later deployment can add the standby's broker.
     addressResolver: async () => createAddressResolver(watch.latest.config, sha256),
@@ -59,7 +53,6 @@ export function createStandbyClient(
   });
   const receiptJournal = createReceiptJournal(journal, sqs, () => watch.latest);
   return {
-    watch,
     copies: new CopySender(watch, journal, bodies, onProblem, disconnected),
     receipts: new ReceiptSender(watch, receiptJournal, onProblem),
     fence: new Fence(watch, onProblem),
@@ -166,7 +159,7 @@ class ReceiptSender {
 
   async #sendScheduled(): Promise<void> {
     // The standby may be failing because a deployment has removed it.
-    void this.#watch.refresh(maxConfigAgeMs);
+    void this.#watch.refresh();
     if (this.#buffer.size > 0) await this.#sends.run(() => this.#send());
     this.#timer = undefined;
     this.#schedule();

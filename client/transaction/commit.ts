@@ -78,6 +78,7 @@ async function fillAndCommit(
   refusal: Pick<Commit, "isRefused">,
 ): Promise<Commit | Later> {
   const { outbox, identity, signal, withoutTimeout } = attempt;
+  await outbox.host.context.watch?.refresh();
   const { result, writes, outputs, onRefusal } = await collectEffects(outbox.host, fill);
   const outcome = toOutcome(result);
   if (outcome !== "acknowledge") return outcome;

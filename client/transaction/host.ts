@@ -11,7 +11,9 @@ export interface TransactionHost {
   readonly context: Pick<
     ConnectionContext,
     "id" | "config" | "requireFeature" | "onProblem" | "awsOptions" | "pools" | "disconnected"
-  >;
+  > &
+    // A connection from an older copy of this package has no watch.
+    Partial<Pick<ConnectionContext, "watch">>;
   /** Replaces DynamoDB in a fake connection. */
   readonly createStore?: () => CommitStore;
   /** Lets a fake connection, which has no network file, accept any destination. */

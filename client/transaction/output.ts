@@ -1,11 +1,9 @@
 // Converts between the arguments of a send and the form in which a commit stores them.
 
 import { randomUUID } from "node:crypto";
-import { isDeclaredOrCreatable } from "../../core/config/auto-create.ts";
 import { hasLargeMessages } from "../../core/config/large-messages.ts";
-import { splitComposite } from "../../core/destination/composite.ts";
+import { includesTopic } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
-import { isFifo } from "../../core/destination/fifo.ts";
 import { mapValues } from "../../core/map-values.ts";
 import { encodeProducer, type ProducerMessage } from "../../core/message/encode/encode.ts";
 import { toPublication } from "../../core/message/formats/publication.ts";
@@ -19,7 +17,7 @@ import {
   toProducerMessage,
 } from "../message/outgoing.ts";
 import { applyDeduplicationId } from "../producer/deduplication.ts";
-import { checkSize, undeclaredError } from "../producer/producer.ts";
+import { checkDeclared, checkSize } from "../producer/producer.ts";
 import { applySchedule } from "../producer/schedule.ts";
 import type { TransactionHost } from "./host.ts";
 import type { Output } from "./store.ts";
@@ -94,11 +92,9 @@ function buildMessage(
 }
 
 function checkSendable({ config, id }: Context, message: ProducerMessage): void {
-  const parts = splitComposite(message.destination);
-  const undeclared = parts.find((part) => isFifo(part) && !isDeclaredOrCreatable(config, part));
-  if (undeclared) throw undeclaredError(config.broker, undeclared);
+  checkDeclared(config, message.destination);
   // The row's own limit is below that of a queue.
-  if (parts.some(({ kind }) => kind === "topic"))
+  if (includesTopic(message.destination))
     checkSize(message, toPublication(encodeProducer({ connection: id, ...message }), "base64"));
 }
 

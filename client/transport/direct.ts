@@ -3,7 +3,7 @@ import type { createSqsClients } from "../../aws/clients/clients.ts";
 import { classifySendError } from "../../aws/errors.ts";
 import { toQueueFields } from "../../aws/transport/codec.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
-import { listDirectQueues, maxDirectRouteAgeMs } from "../../core/config/direct.ts";
+import { isDirectQueue, maxDirectRouteAgeMs } from "../../core/config/direct.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { BrokerLocation } from "../../core/destination/location.ts";
 import type { BrokerId } from "../../core/ids.ts";
@@ -56,27 +56,21 @@ interface Route {
   readonly expiresAt: number;
 }
 
-/** Returns undefined if the broker has no queue with the `direct` policy. */
-export function createDirectSender(context: DirectContext): DirectSender | undefined {
+export function createDirectSender(context: DirectContext): DirectSender {
   const { config, stateStore } = context;
-  const routes = new Map(
-    listDirectQueues(config).map((queue) => [
-      queue.name,
-      trackDirectRoute(stateStore, config.brokers, queue),
-    ]),
-  );
-  if (routes.size === 0) return undefined;
+  const routes = new Map<string, () => Promise<BrokerId | undefined>>();
   const targets = new Map<string, DirectSend>();
   return {
     isEligible: (message) =>
-      message.destination.kind === "queue" &&
-      routes.has(message.destination.name) &&
+      config.destinationPolicies?.some((policy) => policy.direct) === true &&
+      isDirectQueue(config, message.destination) &&
       !needsBroker(config, message),
     async trySend(queue, wire, bytes, linger) {
-      const getRoute = routes.get(queue.name);
-      const broker = await getRoute?.();
-      if (!getRoute || broker === undefined) return false;
-      const key = `${broker} ${queue.name}`;
+      const getRoute = routes.get(queue.name) ?? trackDirectRoute(stateStore, config, queue);
+      routes.set(queue.name, getRoute);
+      const broker = await getRoute();
+      if (broker === undefined) return false;
+      const key = `${context.addresses.brokerOf(broker)?.location.region} ${broker} ${queue.name}`;
       const send = targets.get(key) ?? createTarget(context, broker, queue, getRoute);
       targets.set(key, send);
       return send(wire, bytes, linger);
@@ -155,12 +149,10 @@ function directSendError(broker: string, queue: Destination, cause: unknown): Sp
  * Returns a function that gives the broker to whose queue a message may go directly, if any. Only
  * sends cause reads, so an idle connection makes none. A send waits for a read only if the last
  * route has expired. It never rejects.
- *
- * @param brokers The network's brokers when the connection opened.
  */
 function trackDirectRoute(
   stateStore: Pick<StateStore, "read">,
-  brokers: readonly BrokerLocation[],
+  config: BrokerConfig,
   queue: Destination,
 ): () => Promise<BrokerId | undefined> {
   let route: Route | undefined;
@@ -174,7 +166,7 @@ function trackDirectRoute(
     );
     const isFailed = view === "failed";
     route = {
-      broker: isFailed || !view ? undefined : findKnownBroker(brokers, view.value),
+      broker: isFailed || !view ? undefined : findKnownBroker(config.brokers, view.value),
       readAt,
       refreshAt: readAt + (isFailed ? failedReadPauseMs : refreshAfterMs),
       // Sending to the ingress queue is always right, so the lack of a route never expires.
@@ -201,7 +193,7 @@ function isCurrent({ readAt, expiresAt }: Route, now: number): boolean {
   return readAt <= now && now < expiresAt;
 }
 
-/** Ignores a broker that has joined the network or moved since the connection opened. */
+/** Ignores a broker that has joined the network or moved, until the connection knows that deployment. */
 function findKnownBroker(
   brokers: readonly BrokerLocation[],
   { direct, directRegion }: DestinationView,

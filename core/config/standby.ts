@@ -83,3 +83,12 @@ export function listWrittenJournals(
     listStandbysOf(config, primary).map((standby) => ({ primary, standby })),
   );
 }
+
+/** Whether any broker of the network has a standby. */
+export function hasStandbys({
+  primaries,
+}: {
+  readonly primaries?: readonly PrimaryConfig[];
+}): boolean {
+  return primaries !== undefined && primaries.length > 0;
+}

@@ -5,6 +5,7 @@ import {
   createConnectionId,
   openContext,
 } from "../../client/internal.ts";
+import { hasStandbys } from "../../core/config/standby.ts";
 
 interface BrokerHealthOptions {
   readonly broker: BrokerOptions;
@@ -39,8 +40,9 @@ export class BrokerHealth {
   }
 
   /** Has the broker's promotions. Undefined without a standby, or until the broker is reached. */
-  get watch(): NonNullable<ConnectionContext["standby"]>["watch"] | undefined {
-    return this.#target.session?.context.standby?.watch;
+  get watch(): ConnectionContext["watch"] | undefined {
+    const watch = this.#target.session?.context.watch;
+    return watch && hasStandbys(watch.config) ? watch : undefined;
   }
 
   /** Lists the brokers that a promotion has given this broker's work. */

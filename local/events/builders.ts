@@ -4,6 +4,7 @@ import type { SNSEvent, SQSEvent } from "aws-lambda";
 import { type AddressResolver, createAddressResolver } from "../../aws/addresses.ts";
 import { toTransportRecord } from "../../aws/transport/codec.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
+import { BrokerWatch } from "../../client/broker/watch.ts";
 import {
   type Definition,
   prepareSend,
@@ -189,9 +190,12 @@ export class OfflineBroker implements TestBroker {
   /** Has only the parts of a connection that the middleware uses. */
   openContext(onProblem: (problem: Error) => void): ConnectionContext {
     const send = async ({ input }: { readonly input: SendMessageRequest }) => this.#accept(input);
+    const record = { config: this.config, version: 0, keys: [], peerKeys: {} };
+    const watch = new BrokerWatch(record, { read: async () => undefined }, onProblem);
     const context: Partial<ConnectionContext> = {
       id: connectionId("lambda"),
-      config: this.config,
+      watch,
+      config: watch.config,
       addresses: this.addresses,
       verify: () => "unknown-key",
       bridgeOwners: [],

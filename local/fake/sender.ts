@@ -42,7 +42,6 @@ export class RecordingSender {
       clientID,
       config: { ...offline.config, ...this.#declared, largeMessageBrokers },
       requireFeature: () => {},
-      getTopicEncoding: async () => "base64",
     };
     this.client = createConnectionParts(this.context).connection;
   }

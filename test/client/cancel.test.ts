@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { ConnectionContext } from "../../client/broker/context.ts";
-import { trackBrokerFeatures } from "../../client/broker/features.ts";
+import { createFeatureCheck } from "../../client/broker/features.ts";
 import { createConnection } from "../../client/connection/connection.ts";
 import type { Candidate } from "../../client/failover/candidate.ts";
 import { cancelEverywhere } from "../../client/failover/connection.ts";
@@ -65,8 +65,7 @@ test.for([
 });
 
 test("refuses at a broker that ignores markers", async () => {
-  const record = { config, features: ["scheduled"] } as const;
-  const requireFeature = trackBrokerFeatures({ read: async () => undefined }, record);
+  const requireFeature = createFeatureCheck(new FakeBroker().context.watch);
   const cancelling = open({ requireFeature }).connection.cancelScheduled("queue://a", "id");
   await expect(cancelling).rejects.toMatchObject({ code: "BROKER_TOO_OLD" });
 });

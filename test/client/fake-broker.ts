@@ -3,12 +3,14 @@ import { afterEach, beforeEach, vi } from "vitest";
 import { createAddressResolver } from "../../aws/addresses.ts";
 import { sleep } from "../../client/async/waiting.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
+import { BrokerWatch } from "../../client/broker/watch.ts";
 import { createConnection } from "../../client/connection/connection.ts";
 import type { SpanMqError } from "../../client/errors/errors.ts";
 import { guardProblemListener } from "../../client/warnings/listener.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
 import { connectionId } from "../../core/ids.ts";
 import type { OutgoingEvent } from "../../core/model/event-senders.ts";
+import type { BrokerRecord } from "../../core/model/records.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { sha256 } from "../support/hash.ts";
 import { createMemoryBodies } from "../support/memory/bodies.ts";
@@ -74,15 +76,29 @@ export class FakeBroker {
   beforeCall: (action: string, bodies: string[]) => unknown = () => {};
   failsEntry: (action: string, body: string) => boolean = () => false;
   onProblem: (problem: Error) => unknown = (problem) => this.problems.push(problem as SpanMqError);
-  readonly #config = {
-    ...aBrokerConfig(networkOf(pair), "a"),
-    queues: ["a.fifo", "b.fifo"],
-    topics: ["a.fifo"],
+  /** What the connection's watch reads. */
+  brokerRecord: BrokerRecord = {
+    config: {
+      ...aBrokerConfig(networkOf(pair), "a"),
+      queues: ["a.fifo", "b.fifo"],
+      topics: ["a.fifo"],
+    },
+    version: 1,
+    keys: [],
+    peerKeys: {},
   };
+  /** Runs before each read of `brokerRecord`, and may delay it or throw. */
+  beforeRead: () => unknown = () => {};
+  readonly #watch = new BrokerWatch(
+    this.brokerRecord,
+    { read: async () => ({ value: await this.#readRecord() }) as never },
+    (problem) => this.context.onProblem(problem),
+  );
   readonly context: ConnectionContext = {
     id: connectionId("c"),
-    config: this.#config,
-    addresses: createAddressResolver(this.#config, sha256),
+    watch: this.#watch,
+    config: this.#watch.config,
+    addresses: createAddressResolver(this.brokerRecord.config, sha256),
     stateStore: {
       read: async (kind: string) =>
         kind === "view" ? { value: { readyAt: 1_000, candidates: [] } } : undefined,
@@ -97,7 +113,6 @@ export class FakeBroker {
     deliveryCounts: { add: () => Promise.reject(new Error("this broker has no audit table")) },
     cancellations: createMemoryCancellations(),
     openPartner: () => Promise.reject(new Error("this broker has no partner")),
-    getTopicEncoding: async () => "base64",
     bodies: createMemoryBodies(),
     requireFeature: () => {},
     verify: () => "valid",
@@ -116,6 +131,13 @@ export class FakeBroker {
 
   get problemCodes(): string[] {
     return this.problems.map(({ code }) => code);
+  }
+
+  deploy(changes: Partial<BrokerRecord["config"]>): void {
+    this.brokerRecord = {
+      ...this.brokerRecord,
+      config: { ...this.brokerRecord.config, ...changes },
+    };
   }
 
   /** Makes the client count deliveries. Its dead letters appear in `sentBodies`. */
@@ -157,6 +179,12 @@ export class FakeBroker {
     const Failed = entries.filter((entry) => this.failsEntry(action, readBody(entry)));
     const accepted = entries.filter((entry) => !Failed.includes(entry));
     return { Failed, Successful: accepted.map((entry) => this.#apply(action, entry)).reverse() };
+  }
+
+  async #readRecord(): Promise<BrokerRecord> {
+    const record = this.brokerRecord;
+    await this.beforeRead();
+    return record;
   }
 
   #getAttributes(): object {

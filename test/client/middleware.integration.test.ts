@@ -35,6 +35,7 @@ const bodies = createMemoryBodies();
 
 vi.mock("../../client/broker/open-context.ts", () => ({
   openContext: async () => ({
+    watch: { refresh: () => undefined },
     config,
     addresses: createAddressResolver(config, sha256),
     sqs: { send },

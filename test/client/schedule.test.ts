@@ -1,7 +1,7 @@
 import middy from "@middy/core";
 import type { Context } from "aws-lambda";
 import { beforeEach, expect, test, vi } from "vitest";
-import { trackBrokerFeatures } from "../../client/broker/features.ts";
+import { createFeatureCheck } from "../../client/broker/features.ts";
 import { type SpanMqEvent, spanmqMiddleware } from "../../client/index.ts";
 import {
   createBypassChecker,
@@ -115,9 +115,11 @@ test.each([
 });
 
 test("refuses a feature until the broker has been upgraded", async () => {
-  const { config } = new FakeBroker().context;
-  const read = vi.fn(async () => ({ value: { config, features: ["scheduled"] } }));
-  const requireFeature = trackBrokerFeatures({ read } as never, { config });
+  const broker = new FakeBroker();
+  const read = vi.fn();
+  broker.beforeRead = read;
+  broker.brokerRecord = { ...broker.brokerRecord, features: ["scheduled"] };
+  const requireFeature = createFeatureCheck(broker.context.watch);
   const use = () => requireFeature("scheduled", "delayMs");
   expect(use).toThrow(expect.objectContaining({ code: "BROKER_TOO_OLD" }));
   await advance(10_000);

@@ -216,7 +216,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
   async #poll(queue: PolledQueue, maxMessages: number): Promise<void> {
     queue.maxReceiveSize = await queue.calls.getMaxReceiveSize();
     if (this.#stopping.signal.aborted) return;
-    const messages = await queue.poll(Math.min(maxMessages, queue.maxReceiveSize));
+    const messages = await queue.poll({ maxMessages: Math.min(maxMessages, queue.maxReceiveSize) });
     queue.hasBacklog = messages.length === queue.maxReceiveSize;
     for (const message of messages) {
       const inFlight = new InFlightMessage(message, queue.calls, {

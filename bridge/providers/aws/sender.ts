@@ -27,13 +27,16 @@ const maxConcurrentSends = 32;
 const invalidMessageCodes = /^\S*(InvalidMessageContents|InvalidParameter|ParameterValueInvalid)/;
 const closedResult: TargetResult = { status: "failed", detail: "the connection is closed" };
 
+/** Stores a body that does not fit. */
+type Uploader = (body: Body) => Promise<BodyPointer>;
+
 export interface SenderOptions {
   readonly destination: Destination;
   readonly fifoTarget?: JmsBridge["fifoTarget"];
   /** Throwing rejects the message. */
   encode(message: Message): WireMessage;
-  /** Stores a body that does not fit. Set if the target is a broker with `largeMessages`. */
-  uploadBody?: ((body: Body) => Promise<BodyPointer>) | undefined;
+  /** Asked for each batch. It finds one if the target is a broker that has `largeMessages` now. */
+  findUploader?(): Promise<Uploader | undefined>;
   send(messages: readonly OutgoingMessage[]): Promise<readonly SendResult[]>;
   close?(): void;
 }
@@ -62,8 +65,11 @@ export function createSender(options: SenderOptions): TargetConnection {
   }
 
   /** Throws if S3 fails, which fails the whole batch. */
-  async function toEntryOrUpload(bridged: TargetMessage): Promise<Entry> {
-    const { uploadBody, destination } = options;
+  async function toEntryOrUpload(
+    bridged: TargetMessage,
+    uploadBody: Uploader | undefined,
+  ): Promise<Entry> {
+    const { destination } = options;
     if (!uploadBody) return toEntry(options, bridged);
     const { body } = toSpanMqMessage(bridged, destination);
     const inline = exceedsInlineLimit(body) ? undefined : toEntry(options, bridged);
@@ -82,7 +88,8 @@ export function createSender(options: SenderOptions): TargetConnection {
   }
 
   async function sendInOrder(messages: readonly TargetMessage[]): Promise<readonly TargetResult[]> {
-    const entries = await Promise.all(messages.map(toEntryOrUpload));
+    const uploadBody = await options.findUploader?.();
+    const entries = await Promise.all(messages.map((each) => toEntryOrUpload(each, uploadBody)));
     if (!options.fifoTarget) return sendWave(entries);
     return processInWaves(entries, sendWave, {
       blocksGroup: ({ status }) => status === "full" || status === "failed",

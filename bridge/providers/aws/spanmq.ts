@@ -1,5 +1,4 @@
-import { createAddressResolver, getQueueEndpoint } from "../../../aws/addresses.ts";
-import { sha256 } from "../../../aws/crypto/keys.ts";
+import { getQueueEndpoint } from "../../../aws/addresses.ts";
 import { createLeanSqsClients } from "../../../aws/sqs/lean/clients.ts";
 import { sendToQueue } from "../../../aws/transport/send.ts";
 import {
@@ -12,6 +11,7 @@ import {
   createLazyBodyStore,
   downloadBody,
   findBroker,
+  followBroker,
   homeCheckIntervalMs,
   isFifoDestination,
   listSources,
@@ -21,6 +21,7 @@ import {
   uploadBody,
   waitUntilReady,
 } from "../../../client/internal.ts";
+import { restrictsConsumers } from "../../../core/broker/trust/consumer-approvals.ts";
 import { isDeclaredOrCreatable } from "../../../core/config/auto-create.ts";
 import { hasLargeMessages } from "../../../core/config/large-messages.ts";
 import {
@@ -63,8 +64,9 @@ export async function connectSource(
   compileOrThrow(selector);
   const durable = subscriptionName ? toDurableKey(clientId, subscriptionName) : undefined;
   const own = await openContext(toBrokerOptions(options), createConnectionId(), (problem) => {
-    // The client recovers from its other problems.
-    if ("code" in problem && problem.code === "SUBSCRIPTION_IN_USE") context.reportFailure(problem);
+    // The bridge reconnects after a failure. The client recovers from its other problems.
+    const code = "code" in problem && problem.code;
+    if (code === "SUBSCRIPTION_IN_USE" || code === "RESTART_NEEDED") context.reportFailure(problem);
   });
   const abandoned = new AbortController();
   context.onAbandoned(() => abandoned.abort());
@@ -78,8 +80,7 @@ export async function connectSource(
   });
   const locate = async (): Promise<ConnectionContext> => (homed && own.homes?.locate(homed)) ?? own;
   const client = await locate();
-  const homeTimer =
-    homed?.standby && setInterval(() => void checkHome(), homeCheckIntervalMs).unref();
+  const homeTimer = homed && setInterval(() => void checkHome(), homeCheckIntervalMs).unref();
   const registry = new ConsumerRegistry(client, abandoned.signal);
 
   /** The bridge reconnects after a failure, and then reads the queue at its new home. */
@@ -139,13 +140,17 @@ export async function connectTarget(
   context: ConnectContext,
 ): Promise<TargetConnection> {
   const destination = toDestination(options.destination);
-  const { setup, config } = await findBroker(toBrokerOptions(options));
+  const broker = await findBroker(toBrokerOptions(options));
+  const { setup } = broker;
+  const { watch, config, addresses } = followBroker(broker, ({ message }) =>
+    context.reportWarning?.(message),
+  );
   const undeclared = splitComposite(destination).find(
     (part) => (isFifo(part) || part.kind === "topic") && !isDeclaredOrCreatable(config, part),
   );
   if (undeclared) throw undeclaredError(config.broker, undeclared);
   warnIfMistyped(config, options.destination, context);
-  const { own } = createAddressResolver(config, sha256);
+  const { own } = addresses;
   const isOrdered = isFifoDestination(destination);
   const { url } = getQueueEndpoint(own, isOrdered ? own.ingressFifoQueue : own.ingressQueue);
   const sqs = createLeanSqsClients(setup, sendCallLimits)(setup.region);
@@ -156,9 +161,11 @@ export async function connectTarget(
     destination,
     fifoTarget: isOrdered ? "shared" : undefined,
     encode: encodeForIngress,
-    uploadBody: hasLargeMessages(config)
-      ? (body) => uploadBody(bodies, own.bodyBucket, body)
-      : undefined,
+    async findUploader() {
+      await watch.refresh();
+      if (!hasLargeMessages(config)) return undefined;
+      return (body) => uploadBody(bodies, addresses.own.bodyBucket, body);
+    },
     send(messages) {
       const grouped = messages.map((message) => ({ ...message, group }));
       return sendToQueue(sqs, url, grouped);
@@ -188,7 +195,7 @@ function encodeForIngress(message: Message): WireMessage {
 function listQueues(client: ConnectionContext, spec: ConsumerSpec): ReaderOptions["queues"] {
   return listSources(client, spec).map(({ url, destination }) => ({
     url,
-    isTagged: !destination && client.restriction?.isOn,
+    isTagged: !destination && restrictsConsumers(client.config),
     decoding: createDecodingContext(client, destination),
   }));
 }

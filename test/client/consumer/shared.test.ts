@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { trackBrokerFeatures } from "../../../client/broker/features.ts";
+import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { advance, FakeBroker, useFakeClock } from "../fake-broker.ts";
 
 useFakeClock();
@@ -32,7 +32,7 @@ test.for([
 
 test("an older broker is never sent a shared subscriber", async () => {
   const { connection, context, events } = new FakeBroker();
-  const requireFeature = trackBrokerFeatures(context.stateStore, { config: context.config });
+  const requireFeature = createFeatureCheck(context.watch);
   Object.assign(context, { requireFeature });
   for (const subscribe of [
     () => connection.subscribe("a", ignore, { shared: "cache" }),

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
-import { trackBrokerFeatures } from "../../../client/broker/features.ts";
+import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { advance, useFakeClock } from "../fake-broker.ts";
 import { createRegions, serverError, settle } from "./fake-regions.ts";
 
@@ -204,8 +204,7 @@ test("members of shared subscriptions move without a client id", async () => {
 
 test("a member reports that it cannot move to a broker without shared subscriptions", async () => {
   const { a, b, connect, listReports } = createRegions();
-  const { stateStore, config } = b.context;
-  Object.assign(b.context, { requireFeature: trackBrokerFeatures(stateStore, { config }) });
+  Object.assign(b.context, { requireFeature: createFeatureCheck(b.context.watch) });
   const connection = await connect();
   await connection.subscribeDurable("prices", "audit", vi.fn(), { shared: true });
   a.isDown = true;

@@ -1,7 +1,6 @@
 import type { ConnectionContext } from "../../../client/broker/context.ts";
 import { connectWithFailover } from "../../../client/failover/connect.ts";
 import type { BrokerMove, FailoverError, FailoverOptions } from "../../../client/index.ts";
-import type { StandbyClient } from "../../../client/standby/standby.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { ConnectionState } from "../../../core/presence/presence.ts";
 import { advance, FakeBroker } from "../fake-broker.ts";
@@ -18,8 +17,7 @@ class FakeRegion extends FakeBroker {
   refused: { consumer: string; why: string }[] = [];
   /** Receives the direct sends to the queue `jobs`. */
   directTarget: FakeBroker | undefined;
-  createStandby: (onProblem: (problem: Error) => void) => StandbyClient | undefined = () =>
-    undefined;
+  createStandby: (onProblem: (problem: Error) => void) => Partial<ConnectionContext> = () => ({});
   override beforeCall: FakeBroker["beforeCall"] = () => this.#throwIfDown();
 
   openContext(onProblem: (problem: Error) => void): ConnectionContext {
@@ -31,7 +29,13 @@ class FakeRegion extends FakeBroker {
     };
     const config = { ...this.context.config, ...this.settings };
     const standby = this.createStandby(onProblem);
-    const context = { ...this.context, config, stateStore: { read } as never, standby, onProblem };
+    const context = {
+      ...this.context,
+      config,
+      stateStore: { read } as never,
+      ...standby,
+      onProblem,
+    };
     return this.directTarget ? withDirectRoute(context, this.directTarget) : context;
   }
 

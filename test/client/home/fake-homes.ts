@@ -1,6 +1,7 @@
 import { createAddressResolver } from "../../../aws/addresses.ts";
 import type { ConnectionContext } from "../../../client/broker/context.ts";
 import { HomeLocator } from "../../../client/broker/home-locator.ts";
+import { BrokerWatch } from "../../../client/broker/watch.ts";
 import { createConnection } from "../../../client/connection/connection.ts";
 import type { ConsumeOptions, SpanMqError } from "../../../client/index.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
@@ -51,15 +52,17 @@ class FakeRegion extends FakeBroker {
 
   async open(onProblem: (problem: Error) => void): Promise<ConnectionContext> {
     await this.#callTable();
-    const { config } = this;
+    const watch = new BrokerWatch(this.#record as never, this.#store, onProblem);
+    const { config } = watch;
     const { bodies } = this.context;
     const journal = () => ({ send: async () => ({ Successful: [{ Id: "0" }] }) }) as never;
     return {
       ...this.context,
+      watch,
       config,
       addresses: createAddressResolver(config, sha256),
       stateStore: this.#store,
-      standby: createStandbyClient(this.#record, this.#store, journal, onProblem, bodies),
+      standby: createStandbyClient(watch, journal, onProblem, bodies),
       onProblem,
     };
   }

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { trackBrokerFeatures } from "../../../client/broker/features.ts";
+import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { decodeIngress } from "../../../core/message/decode/decode.ts";
 import { aRecord } from "../../support/a-message.ts";
 import { sha256 } from "../../support/hash.ts";
@@ -64,8 +64,7 @@ describe("deduplicationId", () => {
   });
 
   test("refuses an older broker", async () => {
-    const { stateStore, config } = broker.context;
-    Object.assign(broker.context, { requireFeature: trackBrokerFeatures(stateStore, { config }) });
+    Object.assign(broker.context, { requireFeature: createFeatureCheck(broker.context.watch) });
     const send = broker.connection.send("jobs", "a", options);
     await expect(send).rejects.toMatchObject({ code: "BROKER_TOO_OLD" });
     expect(broker.sent).toEqual([]);

@@ -1,7 +1,6 @@
 import { getEventListeners } from "node:events";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
-import { trackTopicEncoding } from "../../../client/broker/topic-encoding.ts";
 import { createSqsError } from "../../aws/fixtures.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
 
@@ -207,14 +206,19 @@ test("requests a new topic once for a burst of publishes", async () => {
 });
 
 test("follows a broker's switch to base64 headers, despite a failed read", async () => {
-  const read = vi
-    .fn()
-    .mockRejectedValueOnce(new Error("throttled"))
-    .mockResolvedValue({ value: { config: { headerEncoding: "auto" } } });
-  const getEncoding = trackTopicEncoding({ read } as never, "json");
-  for (const expected of ["json", "json", "base64", "base64"]) {
-    expect(await getEncoding()).toBe(expected);
+  const broker = new FakeBroker();
+  const upgraded = broker.brokerRecord;
+  broker.brokerRecord = { ...upgraded, jsonPeers: [] };
+  await advance(60_000);
+  await broker.connection.publish("prices", "1");
+  broker.brokerRecord = upgraded;
+  broker.beforeRead = vi.fn().mockRejectedValueOnce(new Error("throttled"));
+  for (const body of ["2", "3"]) {
     await advance(60_000);
+    await broker.connection.publish("prices", body);
   }
-  expect(read).toHaveBeenCalledTimes(2);
+  const headers = broker.sent.map(
+    ({ MessageAttributes }) => MessageAttributes?.SpanMQ?.StringValue,
+  );
+  expect(headers.map((header) => header?.startsWith("{"))).toEqual([true, true, false]);
 });

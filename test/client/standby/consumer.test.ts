@@ -102,8 +102,8 @@ describe("fencing", () => {
     const { broker, standby, connection } = connectProtected({ "queue://jobs": {} });
     const handler = vi.fn();
     await connection.consume("jobs", handler);
-    await advance(60_000);
-    expect(standby.reads).toBe(0);
+    await advance(65_000);
+    expect(standby.reads).toBe(2);
 
     standby.promote();
     broker.enqueue(["m0"]);

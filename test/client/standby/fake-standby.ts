@@ -1,5 +1,6 @@
 import type { SendMessageBatchCommand } from "@aws-sdk/client-sqs";
 import { sleep } from "../../../client/async/waiting.ts";
+import { BrokerWatch } from "../../../client/broker/watch.ts";
 import { createConnection } from "../../../client/connection/connection.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
 import { brokerFeatures } from "../../../core/broker/features.ts";
@@ -64,6 +65,7 @@ export class FakeStandby {
     this.promotions = [{ ...decision, acknowledgedAt: now, ...fields }];
   }
 
+  /** Returns the parts of a connection's context that follow this table. */
   createClient(onProblem: (problem: Error) => void) {
     const getState = () => ({
       config: this.config,
@@ -75,13 +77,9 @@ export class FakeStandby {
       await failUnlessUp(this.table);
       return { value: getState() };
     };
-    return createStandbyClient(
-      getState(),
-      { read } as never,
-      () => this as never,
-      onProblem,
-      this.bodies,
-    );
+    const watch = new BrokerWatch(getState() as never, { read } as never, onProblem);
+    const standby = createStandbyClient(watch, () => this as never, onProblem, this.bodies);
+    return { watch, config: watch.config, standby };
   }
 
   async send({ input: { QueueUrl, Entries = [] } }: SendMessageBatchCommand) {
@@ -123,7 +121,7 @@ export function connectProtected(policies: Policies, features: readonly string[]
   const connection = createConnection({
     ...broker.context,
     sendSqs: sendSqs as never,
-    standby: standby.createClient(broker.context.onProblem),
+    ...standby.createClient(broker.context.onProblem),
   });
   return { broker, standby, connection };
 }

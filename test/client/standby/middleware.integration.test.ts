@@ -26,10 +26,9 @@ let standby: FakeStandby;
 
 vi.mock("../../../client/broker/open-context.ts", () => ({
   openContext: async () => ({
-    config,
     addresses,
     sqs: { send },
-    standby: standby.createClient(onProblem),
+    ...standby.createClient(onProblem),
     onProblem,
   }),
 }));

@@ -212,12 +212,11 @@ test.for([
       ...standby.config,
       largeMessageBrokers: standby.config.brokers.map(({ id }) => id),
     };
-    const { bodies, config } = standby;
+    const { bodies } = standby;
     const connection = createConnection({
       ...broker.context,
-      config,
       bodies,
-      standby: standby.createClient(() => {}),
+      ...standby.createClient(() => {}),
     });
     function send(size: string): Promise<string> {
       const startedAt = Date.now();

@@ -1,6 +1,7 @@
 import { vi } from "vitest";
 import { toTransportRecord } from "../../../aws/transport/codec.ts";
 import type { ConnectionContext } from "../../../client/broker/context.ts";
+import { BrokerWatch } from "../../../client/broker/watch.ts";
 import type { SpanMqError } from "../../../client/errors/errors.ts";
 import type { SendOptions } from "../../../client/message/outgoing.ts";
 import { createProducer } from "../../../client/producer/producer.ts";
@@ -108,6 +109,7 @@ export function connectProducer(network: Pick<SimulatedNetwork, "broker" | "clou
   };
   const real = createProducer({
     ...context,
+    watch: new BrokerWatch({ config } as never, { read: async () => undefined }, context.onProblem),
     requireFeature: () => {},
     bodies: createMemoryBodies(),
     sendSqs: createSqs(async (call) => call()),

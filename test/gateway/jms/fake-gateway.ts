@@ -27,15 +27,14 @@ export async function startGateway(
 ) {
   const broker = new FakeBroker();
   const counts = new Map<string, DeliveryCount>();
+  Object.assign(broker.context.config, {
+    autoCreateDestinations: ["queue://*", "topic://*"],
+    ...(policy && { destinationPolicies: [{ destination: "queue://>", ...policy }] }),
+  });
   const standby = new FakeStandby(broker.context.config, { "queue://>": standbyPolicy ?? {} });
   const context = {
     ...broker.context,
-    ...(standbyPolicy && { standby: standby.createClient(broker.context.onProblem) }),
-    config: {
-      ...broker.context.config,
-      autoCreateDestinations: ["queue://*", "topic://*"],
-      ...(policy && { destinationPolicies: [{ destination: "queue://>", ...policy }] }),
-    },
+    ...(standbyPolicy && standby.createClient(broker.context.onProblem)),
     deliveryCounts: {
       async add(key: string, amounts: DeliveryCount) {
         const { deliveries = 0, postponements = 0 } = counts.get(key) ?? {};

@@ -1,0 +1,57 @@
+import { connectionRows } from "../../core/broker/state/rows.ts";
+import {
+  getConnectionSubject,
+  restrictsConsumers,
+} from "../../core/broker/trust/consumer-approvals.ts";
+import type { ConnectionContext } from "../broker/context.ts";
+import { proveGrants } from "../broker/grants.ts";
+import type { SpanMqError } from "../errors/errors.ts";
+import type { AnnouncedConsumer, Announcer } from "./announcer.ts";
+
+/** A broker refuses a new consumer that has missed its `restrictConsumers`, until the next retry. */
+const maxUnrestrictedAgeMs = 10_000;
+
+export interface ProvenConsumer extends AnnouncedConsumer {
+  /** Set while its role lacks a grant. It is still announced, so that `status` shows it. */
+  denial?: SpanMqError | undefined;
+}
+
+/** Proves a new consumer's grants, if its broker has `restrictConsumers`. */
+export async function proveNewConsumer(
+  context: ConnectionContext,
+  { approvalToken }: Announcer,
+  consumer: ProvenConsumer,
+): Promise<void> {
+  const { watch, config } = context;
+  consumer.isPending = true;
+  if (!restrictsConsumers(config)) await watch.refresh(maxUnrestrictedAgeMs);
+  if (restrictsConsumers(config))
+    consumer.denial = await proveGrants(
+      context,
+      consumer.spec,
+      getConnectionSubject(approvalToken),
+    );
+  consumer.isPending = false;
+}
+
+/** The role may have got its grant since, or a table restore may have lost the approval. */
+export async function retryRefusedConsumers(
+  context: ConnectionContext,
+  announcer: Announcer,
+  consumers: ReadonlyMap<string, ProvenConsumer>,
+): Promise<void> {
+  const { id, stateStore, config } = context;
+  if (!restrictsConsumers(config)) {
+    for (const consumer of consumers.values()) consumer.denial = undefined;
+    return;
+  }
+  const { refused = [] } = (await connectionRows(stateStore).read(id))?.value ?? {};
+  const ids = refused.filter(({ missingGrant }) => missingGrant).map(({ consumer }) => consumer);
+  const retried = [...consumers.values()].filter(
+    ({ spec, denial }) => denial || ids.includes(spec.id),
+  );
+  const subject = getConnectionSubject(announcer.approvalToken);
+  for (const consumer of retried)
+    consumer.denial = await proveGrants(context, consumer.spec, subject);
+  if (retried.some(({ denial }) => !denial)) await announcer.announce();
+}

@@ -1,0 +1,38 @@
+import type { BrokerWatch } from "../broker/watch.ts";
+import { snapshotBody } from "../large/snapshot.ts";
+import { copyOptions, type SendOptions } from "../message/outgoing.ts";
+import type { Linger } from "../transport/linger.ts";
+
+type Submit<Result> = (
+  destination: string,
+  body: string | Uint8Array,
+  options?: SendOptions,
+  linger?: Linger,
+) => Promise<Result>;
+
+/**
+ * Returns a function that wraps a send, so that the first sends after an idle minute wait for the
+ * broker's current configuration. Later sends join their wait, so all start in the order of calls.
+ */
+export function createConfigWaiter(
+  watch: BrokerWatch,
+): <Result>(submit: Submit<Result>) => Submit<Result> {
+  let reading: Promise<void> | undefined;
+  let waitingCount = 0;
+
+  return (submit) => {
+    const submitLater: typeof submit = async (destination, body, options = {}, linger) => {
+      // The caller may reuse its buffer and options while the message waits.
+      const bodyCopy = snapshotBody(body);
+      const optionsCopy = copyOptions(options);
+      waitingCount += 1;
+      await reading;
+      waitingCount -= 1;
+      return submit(destination, bodyCopy, optionsCopy, linger);
+    };
+    return (destination, body, options, linger) => {
+      if (waitingCount === 0) reading = watch.refresh();
+      return (reading === undefined ? submit : submitLater)(destination, body, options, linger);
+    };
+  };
+}
