@@ -27,6 +27,9 @@ import { RecentSends } from "./sending/recent-sends.ts";
 import { TopicNames } from "./sending/topic-names.ts";
 import { Temporaries } from "./temporaries.ts";
 
+/** The watch itself reads at most twice a minute. */
+const watchIntervalMs = 10_000;
+
 interface ServiceOptions {
   readonly broker: BrokerOptions;
   /** Destination patterns, such as `queue://orders.>`, whose names stand for FIFO destinations. */
@@ -64,7 +67,9 @@ export function createService(
   context: ConnectionContext,
   { id, fifo, warnsAboutOrder, limits, counters }: Omit<ServiceOptions, "broker" | "onProblem">,
 ): Service {
-  const addresses = createAddressMap(fifo, context.config.destinationPolicies);
+  const addresses = createAddressMap(fifo, context.config);
+  // The checks of a client's request cannot wait for a read, so an idle gateway keeps reading.
+  const watchTimer = setInterval(() => void context.watch.refresh(), watchIntervalMs).unref();
   const client = createConnection(context);
   const deliveryCounts = new DeliveryCounts();
   const budgets = {
@@ -119,6 +124,7 @@ export function createService(
       context.onProblem(new Error(text));
     },
     async close() {
+      clearInterval(watchTimer);
       await Promise.all([...connections].map(({ finished }) => finished));
       temporaries.deleteOrphans();
       await prefetchers.close();

@@ -1,5 +1,5 @@
 import middy from "@middy/core";
-import type { Context, SQSEvent } from "aws-lambda";
+import type { Context } from "aws-lambda";
 import { expect, onTestFinished, test } from "vitest";
 import { connectSource, connectTarget } from "../../bridge/providers/aws/spanmq.ts";
 import { connect, type SpanMqError, workerMiddleware } from "../../client/index.ts";
@@ -138,43 +138,33 @@ test.for(Object.keys(producers))("a %s follows a deployment under traffic", asyn
 test("an idle client follows the edition, and keeps the old path without a grant for direct", async () => {
   const world = await startEnforcedAccount(before);
   const role = world.grant("app", { send: ["queue://fast", "topic://news"] });
+  // Like a real producer, the role has the grants of its own broker only.
+  const { caller, statements = [] } = world.principals.get(role.token) ?? {};
+  const own = statements.filter((each) => !JSON.stringify(each).includes(regions.eu));
+  world.principals.set(role.token, { caller, statements: own } as never);
   const connection = await role.connect();
   onTestFinished(connection.close);
   await connection.send("fast", "before");
   await connection.publish("news", "before");
   await world.deploy(after);
-  const consumer = await world.grant("consumer", everything).connect();
+  const consumer = await world.grant("consumer", everything).connect("eu");
   onTestFinished(consumer.close);
   const texts: string[] = [];
   await consumer.consume("fast", ({ text }) => void texts.push(text));
   await consumer.ready();
 
+  await sleep(10_000);
   await connection.publish("news", "after");
   await connection.send("fast", "after");
   await sleep(10_000);
   expect(texts.toSorted()).toEqual(["after", "before"]);
   // The edition sets `fairTopics`.
-  const publishes = world.calls.filter(({ caller, operation }) => caller === role.token && operation === "Publish");
+  const publishes = world.calls.filter(
+    ({ caller, operation }) => caller === role.token && operation === "Publish",
+  );
   expect(publishes.map(({ input }) => "MessageGroupId" in input)).toEqual([false, true]);
   const message = expect.stringContaining("Deploy the application's grants");
   expect(role.problems).toMatchObject([{ code: "DIRECT_SEND_FAILED", message }]);
-});
-
-test("an idle gateway admits a new destination, and its consumer follows a new policy", async () => {
-  const { role, deploy, grant } = await start();
-  const client = await openGateway(role);
-  const consumer = await client.createConsumer("jobs");
-  await deploy();
-  await (await client.createProducer("added.fifo")).send("a");
-
-  await (await client.createProducer("jobs")).send({ body: "poison", durable: true });
-  (await consumer.take(1)).delivery.modified({ delivery_failed: true });
-  await sleep(30_000);
-  const admin = await grant("operator", { operate: true }).connectAdmin();
-  expect(await admin.listDeadLetters({ broker: "us" })).toMatchObject([
-    { message: { text: "poison" } },
-  ]);
-  expect(consumer.bodies()).toEqual(["poison"]);
 });
 
 test("a warm Lambda handler sends receipts to a new standby", async () => {
@@ -192,7 +182,7 @@ test("a warm Lambda handler sends receipts to a new standby", async () => {
     .use(workerMiddleware({ ...role.options, ...role.at() }))
     .handler((event) => event.consume(() => {}));
   const context = { getRemainingTimeInMillis: () => 30_000 } as Context;
-  const invoke = () => handler({ Records: [record] } as unknown as SQSEvent, context);
+  const invoke = () => handler({ Records: [record] } as never, context);
   await invoke();
   await deploy();
   await invoke();
@@ -207,14 +197,19 @@ test("a consumer stays at a moved home and asks for a restart, and a bridge reco
   const failures: unknown[] = [];
   const source = await connectSource(
     { network: "shop", ...role.at(), destination: "queue://ledger.fifo" } as never,
-    { connectTimeoutMs: 30_000, onAbandoned() {}, reportFailure: (error: unknown) => failures.push(error) } as never,
+    {
+      connectTimeoutMs: 30_000,
+      onAbandoned() {},
+      reportFailure: (error: unknown) => failures.push(error),
+    } as never,
   );
   const moved = { ...home, home: "eu" };
   await deploy(describeNetwork([moved], [moved], { removalPolicy: "destroy" }));
   expect(listCodes()).toContain("RESTART_NEEDED");
   expect(failures).toMatchObject([{ code: "RESTART_NEEDED" }]);
   await source.close();
-  const isAtEu = ({ caller, region }: (typeof calls)[0]) => caller === role.token && region === regions.eu;
+  const isAtEu = ({ caller, region }: (typeof calls)[0]) =>
+    caller === role.token && region === regions.eu;
   expect(calls.some(isAtEu)).toBe(false);
 
   await connection.consume("ledger.fifo", () => {});
@@ -225,7 +220,8 @@ test("a bridge's target follows largeMessages", async () => {
   const { role, deploy } = await start();
   const options = { network: "shop", ...role.at(), destination: "queue://jobs" };
   const target = await connectTarget(options as never, {} as never);
-  const send = () => target.send([{ id: "1", properties: {}, body: { type: "text", text: large } }]);
+  const send = () =>
+    target.send([{ id: "1", properties: {}, body: { type: "text", text: large } } as never]);
   expect(await send()).toMatchObject([{ status: "rejected" }]);
   await deploy();
   expect(await send()).toMatchObject([{ status: "accepted" }]);

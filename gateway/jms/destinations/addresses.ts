@@ -17,7 +17,7 @@ import {
 import { fifoSuffix, isFifo, withoutFifoSuffix } from "../../../core/destination/fifo.ts";
 import { compileFilter, isPattern } from "../../../core/destination/filter.ts";
 import { isTemporary } from "../../../core/destination/temporary.ts";
-import { isDeadLetterDestination, type StoredPolicy } from "../../../core/policy/policy.ts";
+import { isDeadLetterDestination } from "../../../core/policy/policy.ts";
 import { Refusal, unsupported } from "../../errors.ts";
 import type { AddressMap } from "./address-map.ts";
 
@@ -27,7 +27,7 @@ import type { AddressMap } from "./address-map.ts";
  */
 export function createAddressMap(
   fifoPatterns: readonly string[],
-  policies: readonly StoredPolicy[] | undefined,
+  config: Pick<BrokerConfig, "destinationPolicies">,
 ): AddressMap {
   const filters = fifoPatterns.map((pattern) => compileFilter(parseFifoPattern(pattern)));
 
@@ -38,7 +38,7 @@ export function createAddressMap(
       !part.name.endsWith(">") &&
       !isFifo(part) &&
       !isAdvisoryTopic(part) &&
-      !isDeadLetterDestination(policies, part)
+      !isDeadLetterDestination(config.destinationPolicies, part)
     );
   }
 
@@ -92,7 +92,7 @@ export function checkExists(config: BrokerConfig, destination: Destination): voi
       );
     if (isDeclaredOrCreatable(config, part)) continue;
     const { message } = undeclaredError(config.broker, part);
-    throw new Refusal("not-found", `${message}. Then restart the gateway`);
+    throw new Refusal("not-found", message);
   }
 }
 

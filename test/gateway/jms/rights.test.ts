@@ -38,7 +38,7 @@ test.for([
   ["Consumer.a.>", "Consumer.a.VirtualTopic.T", true],
   ["Consumer.a.>", "Consumer.*.VirtualTopic.T", false],
 ] as const)("the right to consume %s includes %s: %s", ([pattern, name, expected]) => {
-  const addresses = createAddressMap(["ordered"], undefined);
+  const addresses = createAddressMap(["ordered"], {});
   const rights = new Rights({ ...admin, consume: [pattern] }, addresses, new Map(), () => false);
   expect(rights.allows("consume", toDestination(name))).toBe(expected);
   expect(rights.allows("send", toDestination(name))).toBe(false);
@@ -114,7 +114,7 @@ test("lets a user reply to the temporary queue of a request that it has received
 
 test("keeps the right to its own temporary queue, however many requests follow", () => {
   const own = toDestination(temporary);
-  const addresses = createAddressMap([], undefined);
+  const addresses = createAddressMap([], {});
   const rights = new Rights(shop, addresses, new Map(), ({ name }) => name === own.name);
   rights.allowReply(temporary);
   for (let index = 0; index <= 50_000; index++) rights.allowReply(`${temporary}${index}`);

@@ -173,13 +173,13 @@ describe("a name that is mapped to FIFO", () => {
     ["queue", "ActiveMQ.DLQ", "ActiveMQ.DLQ"],
     ["topic", "orders.new", "orders.new"],
   ] as const)("maps %s://%s to %s and back", (kind, name, mapped) => {
-    const addresses = createAddressMap(["queue://orders.>", "ActiveMQ.*"], []);
+    const addresses = createAddressMap(["queue://orders.>", "ActiveMQ.*"], {});
     expect(addresses.toDestination({ kind, name })).toEqual({ kind, name: mapped });
     expect(addresses.toAddress({ kind, name: mapped })).toBe(name);
   });
 
   test.each(["", "queue://orders.fifo", "temp-queue://x"])("refuses the pattern %j", (pattern) => {
-    expect(() => createAddressMap([pattern], [])).toThrow(`fifo pattern "${pattern}"`);
+    expect(() => createAddressMap([pattern], {})).toThrow(`fifo pattern "${pattern}"`);
   });
 });
 
