@@ -122,7 +122,7 @@ function explainFailure(
     `To set such messages aside instead, add this to broker ${broker} in the network file:`,
     `  "destinationPolicies": [{ "destination": ${toJson(destination)}, ` +
       '"redeliveryPolicy": { "maximumRedeliveries": 6 } }]',
-    `Then ${flags.local ? 'restart "spanmq local"' : "deploy"}, restart the consumer, and find them with:`,
+    `Then ${flags.local ? 'restart "spanmq local" and the consumer' : "deploy"}, and find them with:`,
     show,
   ];
 }
