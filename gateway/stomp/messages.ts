@@ -12,7 +12,7 @@ import { Refusal } from "../errors.ts";
 import { fromJmsMessage, toJmsMessage } from "../jms/messages.ts";
 import type { Sent } from "../jms/producer.ts";
 import type { Destinations } from "./destinations.ts";
-import { type Frame, quote, readInteger, requireHeader } from "./frames.ts";
+import { type Frame, type Headers, quote, readInteger, requireHeader } from "./frames.ts";
 import { formatMapJson, mapJson, parseMapJson } from "./map-json.ts";
 
 /** These headers never become properties, and no property can pose as one of them. */
@@ -42,7 +42,7 @@ export function fromSendFrame(frame: Frame, destinations: Destinations): Sent {
   const { headers } = frame;
   const destination = destinations.resolve(requireHeader(frame, "destination"));
   const replyTo = destinations.resolveReplyTo(headers.get("reply-to"));
-  const { body: content, problem } = transformBody(readBody(frame), headers.get("transformation"));
+  const { body: content, problem } = transformBody(readBody(frame), headers);
   const properties = [...headers, ...(problem ? [["transformation-error", problem] as const] : [])]
     .filter(([name]) => !reservedHeaders.has(name) && !(replyTo && name === "reply-to"))
     .map(([name, value]) => [name, { type: "string", value }]);
@@ -126,12 +126,13 @@ function readBody({ headers, body }: Frame): Body {
   return { type: "bytes", bytes: body };
 }
 
-/** As in ActiveMQ, bytes are not transformed, and malformed text stays text. */
+/** As in ActiveMQ, a frame with `content-length` is not transformed, and malformed text stays text. */
 function transformBody(
   body: Body,
-  transformation: string | undefined,
+  headers: Headers,
 ): { body: BridgeBody; problem?: string } {
-  if (transformation !== mapJson || body.type !== "text") return { body };
+  const isMap = headers.get("transformation") === mapJson && !headers.has("content-length");
+  if (!isMap || body.type !== "text") return { body };
   try {
     return { body: { type: "map", entries: parseMapJson(body.text) } };
   } catch (error) {

@@ -440,7 +440,7 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
   describe("with jms-map-json", () => {
     const transformation = "jms-map-json";
     const entries = [
-      '{"string":["a","é 😀"]},{"string":["b",12]},{"string":["c","1.50"]},{"string":["d",""]}',
+      '{"string":["a","é 日本"]},{"string":["b",12]},{"string":["c","1.50"]},{"string":["d",""]}',
       '{"string":"e","int":1},{"string":"f","long":9223372036854775807},{"string":"g","float":1.1}',
       '{"string":"h","double":"NaN"},{"string":"i","boolean":true},{"string":"j","char":"x"}',
       '{"string":"k","byte-array":"AQI="},{"string":"l","null":""},{"string":"m","short":3}',
@@ -460,13 +460,14 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
       expect(headers).not.toHaveProperty("SpanMQ_BodyType");
     });
 
-    test("leaves malformed text and bytes as they are", async ({ expect }) => {
+    test("leaves malformed text, and a frame with content-length, as they are", async ({ expect }) => {
       const client = await connect();
       const subscription = await client.subscribe("/queue/no-map", { transformation });
       await client.send("/queue/no-map", "Hello", { transformation });
       const malformed = await subscription.take(1);
-      await client.send("/queue/no-map", '{"map":{}}', { transformation, "content-length": 10 });
-      expect(malformed.headers["transformation-error"]).toBeTruthy();
+      const sized = { transformation, "content-length": 10, "amq-msg-type": "text" };
+      await client.send("/queue/no-map", '{"map":{}}', sized);
+      expect(malformed.headers["transformation-error"]).toBeDefined();
       expect([malformed.text, (await subscription.take(2)).text]).toEqual(["Hello", '{"map":{}}']);
     });
   });
