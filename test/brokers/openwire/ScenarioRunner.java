@@ -3,16 +3,23 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.lang.reflect.InvocationTargetException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 /** Each input line names a scenario and a URL. It is answered with what the scenario observed. */
 public class ScenarioRunner {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final List<Class<? extends Scenario>> GROUPS =
-      List.of(DeliveryScenarios.class, DestinationScenarios.class, ConnectionScenarios.class);
+  private static final List<Class<? extends Scenario>> GROUPS = new ArrayList<>(List.of(
+      DeliveryScenarios.class,
+      DestinationScenarios.class,
+      ConnectionScenarios.class,
+      IdentityScenarios.class));
 
+  /** The setting "extraGroup" names a further class of scenarios. */
   public static void main(String[] args) throws Exception {
+    var extraGroup = JSON.readTree(args[0]).path("extraGroup").textValue();
+    if (extraGroup != null) GROUPS.add(Class.forName(extraGroup).asSubclass(Scenario.class));
     var input = new BufferedReader(new InputStreamReader(System.in));
     System.out.println("ready");
     for (String line; (line = input.readLine()) != null; ) {

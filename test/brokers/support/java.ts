@@ -14,7 +14,9 @@ type JavaProject =
   | "java"
   | "joram"
   | "openwire"
+  | "openwire-libraries"
   | "openwire5"
+  | "openwire511"
   | "peer"
   | "peer5"
   | "spring"
@@ -64,6 +66,13 @@ export function prepareGatewayClients(): void {
   buildProject("openwire", [messages]);
   buildProject("openwire5", [messages, ...listSources("openwire", /Scenario/)].map(toJavaxSource));
   buildProject("peer");
+}
+
+/** Prepares the scenarios for Camel and pooled-jms, and for activemq-client 5.11, unless cached. */
+export function prepareLibraryClients(): void {
+  const scenarios = [join(root, "java/JsonMessages.java"), ...listSources("openwire", /Scenario/)];
+  buildProject("openwire-libraries", scenarios);
+  downloadJars("openwire511");
 }
 
 /** Prepares an ActiveMQ 5.16 broker that can be a peer, unless cached. */
@@ -132,12 +141,17 @@ export async function startJava(
 export function buildProject(project: JavaProject, sharedFiles: string[] = []): void {
   const pom = join(root, project, "pom.xml");
   const files = [...listSources(project), ...sharedFiles];
+  downloadJars(project);
+  buildOnce(`${project}/classes`, [pom, ...files], (folder) => {
+    runTool("javac", ["-proc:none", "-cp", getClassPath(project), "-d", folder, ...files]);
+  });
+}
+
+function downloadJars(project: JavaProject): void {
+  const pom = join(root, project, "pom.xml");
   buildOnce(`${project}/lib`, [pom], (folder) => {
     const goal = "dependency:copy-dependencies";
     runTool("mvn", ["-B", "-q", "-f", pom, goal, `-DoutputDirectory=${folder}`]);
-  });
-  buildOnce(`${project}/classes`, [pom, ...files], (folder) => {
-    runTool("javac", ["-proc:none", "-cp", getClassPath(project), "-d", folder, ...files]);
   });
 }
 
@@ -157,8 +171,9 @@ function toJavaxSource(file: string): string {
 
 /** Includes the source folder, for its properties files. */
 function getClassPath(project: JavaProject): string {
-  const built = ["classes", "lib/*"].map((name) => join(cache, project, name));
-  return [...built, join(root, project)].join(delimiter);
+  // Client 5.11 cannot compile every scenario, so it runs some of those compiled for 5.16.
+  const classes = join(cache, project === "openwire511" ? "openwire5" : project, "classes");
+  return [classes, join(cache, project, "lib/*"), join(root, project)].join(delimiter);
 }
 
 function buildOnce(name: string, inputs: string[], build: (folder: string) => void): void {

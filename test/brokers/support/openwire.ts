@@ -10,18 +10,25 @@ export interface ScenarioRunner {
   stop(): Promise<void>;
 }
 
+const projects = {
+  5: "openwire5",
+  "5.11": "openwire511",
+  6: "openwire",
+  libraries: "openwire-libraries",
+} as const;
+
 let runCount = 0;
 
-/** Starts a JVM with one major version of activemq-client. It trusts the test certificate. */
-export async function startScenarioRunner(version: 5 | 6): Promise<ScenarioRunner> {
+/** Starts a JVM with one version of activemq-client. It trusts the test certificate. */
+export async function startScenarioRunner(version: keyof typeof projects): Promise<ScenarioRunner> {
   const flags = [
     ...quickStartFlags,
     `-Djavax.net.ssl.trustStore=${keyStoreFile}`,
     `-Djavax.net.ssl.trustStorePassword=${login.password}`,
     "-Dorg.apache.activemq.SERIALIZABLE_PACKAGES=java.lang",
   ];
-  const project = version === 5 ? "openwire5" : "openwire";
-  const java = await startJava("ScenarioRunner", {}, { project, flags });
+  const group = version === "libraries" ? { extraGroup: "LibraryScenarios" } : {};
+  const java = await startJava("ScenarioRunner", group, { project: projects[version], flags });
   return {
     run: (scenario, url, settings) =>
       java.request({ scenario, url, name: `${scenario}${++runCount}`, ...settings }),
