@@ -165,7 +165,7 @@ export class OpenWireWire implements Wire, FrameHandler {
     if (!head.isResponseRequired) return;
     const error = unsupported(
       `OpenWire version ${this.#version}`,
-      `use a client for versions ${minVersion} to ${maxVersion}, such as activemq-client 5.16 or later`,
+      `use a client for versions ${minVersion} to ${maxVersion}, such as activemq-client 5.9 or later`,
     );
     this.#channel.refuse(head, error);
     this.#channel.failSoon(error);

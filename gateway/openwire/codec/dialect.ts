@@ -64,13 +64,20 @@ export function chooseDialect(
   return options.MaxInactivityDurationInitialDelay ? dotnetDialect : javaDialect;
 }
 
+/** By default, the clients give up any message after this many deliveries. */
+const maxDuplicateDeliveries = 7;
+
 /**
- * Whether a `failover:` client has refused a message only because it has seen the id. A transacted
- * .NET or C++ consumer does that after a reconnection until it has rolled back, so the message can
- * still be unprocessed.
+ * Whether to redeliver a message that a `failover:` client has refused because it has seen the id.
+ * After a reconnection, a transacted .NET or C++ consumer does that until it has rolled back. A real
+ * duplicate is refused each time, and ends as a dead letter, as on ActiveMQ.
  */
-export function isSuppressedDuplicate({ poisonCause }: CommandOf<"MessageAck">): boolean {
-  return /^(Suppressing duplicate delivery|Duplicate dispatch)/.test(poisonCause?.message ?? "");
+export function shouldRetryDuplicate(
+  { poisonCause }: CommandOf<"MessageAck">,
+  deliveryCount = 1,
+): boolean {
+  if (!poisonCause?.message || deliveryCount >= maxDuplicateDeliveries) return false;
+  return /^(Suppressing duplicate delivery|Duplicate dispatch)/.test(poisonCause.message);
 }
 
 function encodeUtf8(text: string): Buffer {

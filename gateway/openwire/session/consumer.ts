@@ -6,7 +6,7 @@ import type { ConsumerRequest } from "../../jms/consumer-request.ts";
 import type { HeldMessage, Outcome } from "../../jms/consuming/held-message.ts";
 import type { Ending } from "../../jms/scope.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
-import { isSuppressedDuplicate } from "../codec/dialect.ts";
+import { shouldRetryDuplicate } from "../codec/dialect.ts";
 import { AckWatch } from "./ack-watch.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { readRejection } from "./rejection.ts";
@@ -205,7 +205,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   #apply(ack: MessageAck, dispatched: Dispatched): void {
     const { ackType, transactionId } = ack;
-    if (isSuppressedDuplicate(ack)) this.#settle(dispatched, "failed");
+    if (shouldRetryDuplicate(ack, dispatched.held?.deliveryCount)) this.#settle(dispatched, "failed");
     else if (ackType === ackTypes.poison || ackType === ackTypes.expired)
       this.#reject(ack, dispatched);
     else if (ackType !== ackTypes.standard && ackType !== ackTypes.individual)

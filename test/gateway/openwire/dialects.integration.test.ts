@@ -136,24 +136,30 @@ describe("a message id", () => {
     });
   });
 
-  test.for(others)(
-    "that a reconnected %s transaction still remembers arrives after the rollback",
-    async (language) => {
+  describe("that a client still remembers after a reconnection", () => {
+    async function reconnect(language: Language, rollsBack: boolean) {
       const redeliveryPolicy = { initialRedeliveryDelay: 0, maximumRedeliveries: 1_000 };
       const gateway = await startOpenWire({}, { redeliveryPolicy });
       gateway.broker.enqueue(["a"]);
       const first = await startConsumer(gateway, language, true);
       const id = showId(await first.take(1));
-      const second = await connectAs(language, gateway.port, { after: first });
+      const second = await connectAs(language, gateway.port, { after: first, rollsBack });
       await second.consume("orders");
-      await soon(() => second.suppressed.length).toBeGreaterThan(0);
+      return { broker: gateway.broker, id, second };
+    }
 
-      second.seenIds.clear();
-
+    test.for(others)("arrives after the rollback of a %s transaction", async (language) => {
+      const { broker, id, second } = await reconnect(language, true);
       expect(showId(await second.take(1))).toBe(id);
-      expect(gateway.broker.sentBodies).toEqual([]);
-    },
-  );
+      expect([second.suppressed.length, broker.sentBodies]).toEqual([1, []]);
+    });
+
+    test("is otherwise dead-lettered at its seventh delivery", async () => {
+      const { broker, second } = await reconnect(".NET", false);
+      await soon(() => broker.sentBodies).toEqual(["a"]);
+      expect(second.suppressed.at(-1)?.redeliveryCount).toBe(6);
+    });
+  });
 });
 
 test.for([
@@ -162,6 +168,17 @@ test.for([
   ["Exceeded RedeliveryPolicy max redelivery limit: 6", "after-failure"],
 ])("the .NET or C++ cause %j is a redelivery limit", ([message, limit]) => {
   expect(readRejection({ ackType: 1, poisonCause: { message } } as never).limit).toBe(limit);
+});
+
+test.for(others)("a %s connection that closes with a consumer on its temporary queue gets no error", async (language) => {
+  const { port, listProblems } = await startOpenWire();
+  const { client, consume } = await connectAs(language, port);
+  const replies = await client.createTemporary();
+  await consume(replies);
+  // These clients delete their temporary destinations first, and never remove single consumers.
+  await client.deleteTemporary(replies);
+  await client.close();
+  expect([client.errors, listProblems()]).toEqual([[], []]);
 });
 
 describe("text", () => {

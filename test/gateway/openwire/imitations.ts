@@ -45,6 +45,8 @@ export type Language = keyof typeof handshakes;
 
 interface ImitationOptions {
   readonly isFaultTolerant?: boolean;
+  /** Rolls its transaction back after it has refused a duplicate, and so forgets that id. */
+  readonly rollsBack?: boolean;
   /** Reconnects in place of this client, and keeps its memory of ids. */
   readonly after?: { readonly client: OpenWireClient; readonly seenIds: Set<string> };
 }
@@ -52,7 +54,7 @@ interface ImitationOptions {
 export async function connectAs(
   language: Language,
   port: number,
-  { after, isFaultTolerant = after !== undefined }: ImitationOptions = {},
+  { after, rollsBack, isFaultTolerant = after !== undefined }: ImitationOptions = {},
 ) {
   const socket = connect(port, "127.0.0.1").setNoDelay();
   await once(socket, "connect");
@@ -83,6 +85,7 @@ export async function connectAs(
       return;
     }
     suppressed.push(message);
+    if (rollsBack) seenIds.delete(showId(message));
     const poisonCause = { message: "Suppressing duplicate delivery on connection, consumer 1" };
     acknowledge(message, { ackType: ackTypes.poison, poisonCause }).catch(() => {});
   }

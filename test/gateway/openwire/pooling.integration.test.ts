@@ -13,8 +13,8 @@ async function reuse(client: OpenWireClient, fields: object): Promise<void> {
   await client.request({ type: "ConnectionInfo", connectionId, ...fields });
 }
 
-test("a pooled connection is used again", async () => {
-  const { client, broker, service } = await startOpenWire();
+test("a pooled connection is used again, also at maxConnections", async () => {
+  const { client, broker, service } = await startOpenWire({ limits: { maxConnections: 2 } });
   for (const body of ["a", "b", "c"]) {
     await reuse(client, { clientId: "billing" });
     await client.send("orders", body);
