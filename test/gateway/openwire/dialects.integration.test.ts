@@ -136,6 +136,14 @@ describe("a message id", () => {
     });
   });
 
+  test("has a broker sequence above those that any gateway gave earlier", async () => {
+    const gateway = await startOpenWire();
+    const consumer = await startConsumer(gateway, ".NET");
+    const earlier = Date.now() * 1_000;
+    gateway.broker.enqueue(["a"]);
+    expect((await consumer.take(1)).messageId.brokerSequence).toBeGreaterThanOrEqual(earlier);
+  });
+
   describe("that a client still remembers after a reconnection", () => {
     async function reconnect(language: Language, rollsBack: boolean) {
       const redeliveryPolicy = { initialRedeliveryDelay: 0, maximumRedeliveries: 1_000 };

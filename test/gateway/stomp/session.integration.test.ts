@@ -130,7 +130,7 @@ describe("a receipt", () => {
     await client.request("BEGIN", { transaction: "t" });
     await client.send("/queue/a", "lost", { transaction: "t" });
     client.write("COMMIT", { transaction: "t" });
-    await expect(client.disconnect()).rejects.toThrow("disconnected");
+    expect(await client.disconnect().then(() => "a receipt", String)).toContain("disconnected");
     expect(broker.problems.map(String)).toContainEqual(
       expect.stringContaining("COMMIT without a receipt failed"),
     );
@@ -306,6 +306,14 @@ describe("the gateway's shared rules", () => {
     await expect(connect({ "client-id": "taken" })).rejects.toThrow("is in use");
     await connect();
     await expect(connect()).rejects.toThrow("maxConnections");
+  });
+
+  test("shorten a long client id alike in each protocol", async () => {
+    const { connect, connectAmqp, service } = await start();
+    const id = "c".repeat(300);
+    await connectAmqp(id);
+    await expect(connect({ "client-id": id })).rejects.toThrow("in use");
+    expect([...service.connections].at(-1)?.clientID).toHaveLength(100);
   });
 
   test("limit the subscriptions of one connection", async () => {
