@@ -127,10 +127,7 @@ function readBody({ headers, body }: Frame): Body {
 }
 
 /** As in ActiveMQ, a frame with `content-length` is not transformed, and malformed text stays text. */
-function transformBody(
-  body: Body,
-  headers: Headers,
-): { body: BridgeBody; problem?: string } {
+function transformBody(body: Body, headers: Headers): { body: BridgeBody; problem?: string } {
   const isMap = headers.get("transformation") === mapJson && !headers.has("content-length");
   if (!isMap || body.type !== "text") return { body };
   try {

@@ -460,7 +460,9 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
       expect(headers).not.toHaveProperty("SpanMQ_BodyType");
     });
 
-    test("leaves malformed text, and a frame with content-length, as they are", async ({ expect }) => {
+    test("leaves malformed text, and a frame with content-length, as they are", async ({
+      expect,
+    }) => {
       const client = await connect();
       const subscription = await client.subscribe("/queue/no-map", { transformation });
       await client.send("/queue/no-map", "Hello", { transformation });

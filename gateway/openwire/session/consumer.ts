@@ -205,7 +205,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   #apply(ack: MessageAck, dispatched: Dispatched): void {
     const { ackType, transactionId } = ack;
-    if (shouldRetryDuplicate(ack, dispatched.held?.deliveryCount)) this.#settle(dispatched, "failed");
+    if (shouldRetryDuplicate(ack, dispatched.held?.deliveryCount))
+      this.#settle(dispatched, "failed");
     else if (ackType === ackTypes.poison || ackType === ackTypes.expired)
       this.#reject(ack, dispatched);
     else if (ackType !== ackTypes.standard && ackType !== ackTypes.individual)

@@ -178,16 +178,19 @@ test.for([
   expect(readRejection({ ackType: 1, poisonCause: { message } } as never).limit).toBe(limit);
 });
 
-test.for(others)("a %s connection that closes with a consumer on its temporary queue gets no error", async (language) => {
-  const { port, listProblems } = await startOpenWire();
-  const { client, consume } = await connectAs(language, port);
-  const replies = await client.createTemporary();
-  await consume(replies);
-  // These clients delete their temporary destinations first, and never remove single consumers.
-  await client.deleteTemporary(replies);
-  await client.close();
-  expect([client.errors, listProblems()]).toEqual([[], []]);
-});
+test.for(others)(
+  "a %s connection that closes with a consumer on its temporary queue gets no error",
+  async (language) => {
+    const { port, listProblems } = await startOpenWire();
+    const { client, consume } = await connectAs(language, port);
+    const replies = await client.createTemporary();
+    await consume(replies);
+    // These clients delete their temporary destinations first, and never remove single consumers.
+    await client.deleteTemporary(replies);
+    await client.close();
+    expect([client.errors, listProblems()]).toEqual([[], []]);
+  },
+);
 
 describe("text", () => {
   const utf8 = "f09f9880";
