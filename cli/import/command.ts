@@ -149,7 +149,7 @@ async function writeNetworkFile(text: string, { output, force }: ImportFlags): P
   }
 }
 
-function formatReport({ report, warnings, gatewayCommands }: ImportResult): string {
+function formatReport({ report, warnings, gatewayCommands, peerConnectors }: ImportResult): string {
   const lines: string[] = [];
   const counts = { carried: 0, changed: 0, unsupported: 0 };
   for (const [index, { file, line, status, element, reason }] of report.entries()) {
@@ -162,6 +162,13 @@ function formatReport({ report, warnings, gatewayCommands }: ImportResult): stri
       "",
       "Run a gateway beside each application, in place of the transport connectors:",
       ...gatewayCommands.map((command) => `  ${command}`),
+    );
+  for (const { broker, xml, changes } of peerConnectors)
+    lines.push(
+      "",
+      `To move applications one at a time, add this to the old broker ${broker}:`,
+      `  ${xml}`,
+      ...changes.map((change) => `  In the old brokers, also ${change}.`),
     );
   lines.push(
     "",

@@ -11,6 +11,7 @@ import { describeConfigWarning } from "../../core/config/warning.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
 import { importBridges, warnAboutLossyDefaults } from "./bridges/import-bridges.ts";
 import { importBrokers } from "./brokers/brokers.ts";
+import { type PeerConnector, suggestPeerConnectors } from "./brokers/peer-connectors.ts";
 import { suggestGateways } from "./brokers/transports.ts";
 import { type Draft, findBroker, type ImportOptions, type Settings } from "./draft/draft.ts";
 import { Report, type ReportEntry } from "./draft/report.ts";
@@ -23,7 +24,13 @@ export interface ImportResult {
   readonly warnings: readonly string[];
   /** They serve the clients of the transport connectors. */
   readonly gatewayCommands: readonly string[];
+  /** They connect the old brokers to SpanMQ during a migration. */
+  readonly peerConnectors: readonly PeerConnector[];
 }
+
+const sizeWarning =
+  "ActiveMQ accepts far larger messages than SpanMQ's 240 KiB for a topic and 1 MiB for a queue; " +
+  'if applications send such messages, set "largeMessages": true on every broker';
 
 const fallbackRegion = "us-east-1";
 /** Validation needs an account. The network file leaves it to the deployment. */
@@ -53,6 +60,8 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
     throw new CliError(describeEmptyImport(draft, roots));
   checkPeerFlags(draft);
   const gatewayCommands = draft.brokers.flatMap((broker) => suggestGateways(draft, broker));
+  // The old brokers keep the connectors that validation leaves out.
+  const peerConnectors = suggestPeerConnectors(draft);
   const regionWarnings = assignRegions(draft);
   const network = buildNetworkFile(draft);
   const parsed = removeInvalidEntries(draft, network);
@@ -76,8 +85,10 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
       ...warnAboutLossyDefaults(draft),
       ...homeWarnings,
       ...parsed.warnings.map(describeConfigWarning),
+      ...(peerConnectors.length > 0 ? [sizeWarning] : []),
     ],
     gatewayCommands,
+    peerConnectors,
   };
 }
 
