@@ -11,7 +11,7 @@ export function createOpenWireProtocol(service: Service): Protocol {
     service,
     // Every gateway has the same id, so ActiveMQ admits one of them for each connector.
     brokerId: `spanmq-${service.broker.context.config.network}`,
-    connectors: new Set(),
+    links: new Map(),
     sessions: new Map(),
     temporaryNames: new TemporaryNames(),
   };

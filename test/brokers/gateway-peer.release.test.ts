@@ -1,3 +1,5 @@
 import { otherCases, testCases } from "./support/peer-cases.ts";
+import { otherMigrationCases, virtualCases } from "./support/peer-migration-cases.ts";
 
-testCases(6, otherCases);
+const cases = { ...otherCases, ...otherMigrationCases, ...virtualCases };
+testCases(6, cases, { hasVirtualDestinations: true });

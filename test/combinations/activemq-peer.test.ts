@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createGateway, type GatewayOptions, type SpanMqGateway } from "../../gateway/index.ts";
 import type { GrantSelection } from "../../infra/access/policy-document.ts";
 import { type ConnectorOptions, connectAsActiveMq } from "../support/fake-activemq.ts";
+import { connectOpenWire } from "../support/openwire-client.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { regions } from "./network.ts";
@@ -26,10 +27,12 @@ const prepared = prepareNetwork({
       "ledger.fifo",
       "Consumer.a.VirtualTopic.x",
     ],
-    topics: ["prices", "VirtualTopic.x"],
+    topics: ["prices", "news", "VirtualTopic.x"],
     destinationPolicies: [
       { destination: "queue://ledger.fifo", home: "us" },
       { destination: "queue://unaudited", enableAudit: false },
+      // Such a topic's messages go straight to SNS, where IAM can deny them.
+      { destination: "topic://news", enableAudit: false },
     ],
   },
   brokers: {
@@ -140,6 +143,7 @@ it("keeps a message until ActiveMQ has accepted it", async () => {
 
 it("takes over the consumers that an earlier link left at another gateway", async () => {
   const { us, connectPeer, startGateway } = await start();
+  await us.consume("jobs", ignore, { priority: -1 });
   const subscribe = async (gateway?: SpanMqGateway) => {
     const peer = await connectPeer({}, gateway);
     peer.addConsumer("queue://jobs");
@@ -184,6 +188,7 @@ it("leaves a destination that IAM denies at ActiveMQ, and serves the others", as
 it("refuses a connector that cannot work, with the reason", async () => {
   const users = [
     { username: "client", password: "x" },
+    { username: "dc2", password: "x", peer: true },
     { ...login, peer: true, send: ["queue://orders", "queue://unknown"] },
   ];
   const { connectPeer, listProblems } = await start(allGrants, { users });
@@ -195,7 +200,7 @@ it("refuses a connector that cannot work, with the reason", async () => {
       { properties: { staticallyIncludedDestinations: "[queue://unknown]" } },
       "includes queue://unknown",
     ],
-    [{ properties: { name: "taken" } }, "is in use"],
+    [{ username: "dc2", password: "x", properties: { name: "taken" } }, "is in use"],
   ];
   await connectPeer({ properties: { name: "taken" } });
 
@@ -243,6 +248,7 @@ it("skips each destination that cannot cross, and says why once", async () => {
   expect(items.filter(({ name }) => name?.includes("dc1"))).toEqual([]);
   expect(listProblems().toSorted()).toEqual(
     [
+      /linked to other ActiveMQ brokers.* set networkTTL="4"/,
       /jobs\.> is not forwarded to it: it includes the excluded queue:\/\/jobs.secret/,
       /ledger.fifo is not forwarded from it: .* has a home/,
       /ledger.fifo is not forwarded to it: .* has a home/,
@@ -256,9 +262,7 @@ it("warns of ignored options, and of the set-ups that duplicate messages", async
   const { us, connectPeer, startGateway, listProblems } = await start();
   await us.subscribeDurable("prices", "audit", ignore);
   const properties = {
-    conduitSubscriptions: "false",
     useVirtualDestSubs: "true",
-    consumerTTL: "3",
     staticallyIncludedDestinations: "[topic://prices]",
     password: login.password,
   };
@@ -269,11 +273,9 @@ it("warns of ignored options, and of the set-ups that duplicate messages", async
   await sleep(60_000);
 
   for (const text of [
-    'ignores the connector\'s conduitSubscriptions="false"',
     'ignores the connector\'s useVirtualDestSubs="true"',
-    "networkTTL is not 1",
     "add ?forceDurable=true",
-    `topic://VirtualTopic.x crosses together with ${virtualQueue}`,
+    `VirtualTopic.x is not forwarded to it: ActiveMQ would copy each message into ${virtualQueue}`,
     "dc1/second: its connector NC is a second route",
     "a gateway of broker eu also serves an ActiveMQ peer",
   ])
@@ -405,4 +407,177 @@ it("answers earlier messages before it refuses one, or ActiveMQ would dead-lette
   await Promise.all([send("healthy", "orders"), send("faulty", "topic://undeclared.fifo")]);
 
   expect(answers).toEqual(["healthy accepted", "faulty refused"]);
+});
+
+it("reserves the peers' client ids, so that another login cannot lock one out", async () => {
+  const users = [
+    { username: "client", password: "x", send: ["queue://orders"] },
+    { ...login, peer: true },
+  ];
+  const { gateway, connectPeer } = await start(allGrants, { users });
+  const client = { username: "client", password: "x", clientId: "activemq-peer/dc1/NC" };
+
+  await expect(connectOpenWire(gateway.openwirePort ?? 0, client)).rejects.toThrow("reserved");
+  await connectPeer();
+  await sleep(10_000);
+
+  expect(gateway.getStatus().peers).toMatchObject({ "dc1/NC": { isConnected: true } });
+});
+
+it("delivers a request without a reply address that its login may not send to", async () => {
+  const users = [{ ...login, peer: true, send: ["queue://orders"] }];
+  const { us, connectPeer, listProblems } = await start(allGrants, { users });
+  const addresses: unknown[] = [];
+  await us.consume("orders", ({ replyTo }) => void addresses.push(replyTo));
+  const { client } = await connectPeer();
+  const foreign = await us.createTemporaryQueue();
+
+  client.send("orders", "request", { replyTo: foreign.name }).catch(ignore);
+  await sleep(30_000);
+
+  expect(addresses).toEqual([undefined]);
+  expect(listProblems()).toContainEqual(expect.stringContaining("no reply can reach"));
+});
+
+it("lets no message overtake a denied one after the role gains the right", async () => {
+  const { us, grant, connectPeer, listProblems } = await start({ send: ["orders"] });
+  const handled: string[] = [];
+  await us.consume("steps.fifo", ({ text }) => void handled.push(text));
+  const { client } = await connectPeer();
+  await sleep(30_000);
+  client.send("steps.fifo", "first", { groupId: "a" }).catch(ignore);
+  await sleep(30_000);
+
+  grant("gateway", allGrants);
+  client.send("steps.fifo", "second", { groupId: "a" }).catch(ignore);
+  client.write(client.createMessage("steps.fifo", "not persistent", { isPersistent: false }));
+  await sleep(30_000);
+
+  expect(handled).toEqual([]);
+  expect(listProblems()).toContainEqual(expect.stringMatching(/dropped 1 send .*steps.fifo/));
+});
+
+it("answers a denied topic's messages, so that the rest of its wildcard continues", async () => {
+  const { us, connectPeer, listProblems } = await start({ send: ["topic://prices"] });
+  const handled: string[] = [];
+  await us.subscribe("topic://*", ({ text }) => void handled.push(text));
+  const { client } = await connectPeer();
+  await sleep(60_000);
+
+  for (const text of ["first", "second"])
+    await expect(client.send("topic://news", text)).rejects.toThrow("refused by SpanMQ");
+  await client.send("topic://prices", "allowed");
+  await sleep(30_000);
+
+  expect(handled).toEqual(["allowed"]);
+  expect(listProblems()).toContainEqual(
+    expect.stringContaining("ActiveMQ discards a message of topic://news"),
+  );
+});
+
+it("forwards a message from another broker before a poller's third poll", async () => {
+  const { connectPeer, grant } = await start();
+  await (await grant("producer", allGrants).connect("eu")).send("jobs", "job");
+  const peer = await connectPeer();
+  await sleep(10_300);
+
+  for (let count = 0; count < 2; count += 1) {
+    const close = peer.addConsumer("queue://jobs");
+    await sleep(200);
+    close();
+    await sleep(1_800);
+  }
+
+  // Without a broker path, the message can return to a consumer in SpanMQ.
+  expect(peer.listMessages()).toMatchObject([{ brokerPath: undefined }]);
+});
+
+it("gives a poller that is away none of the messages that an application can take", async () => {
+  const { us, connectPeer } = await start();
+  const peer = await connectPeer();
+  await us.consume("jobs", ignore);
+  await sleep(10_000);
+  peer.addConsumer("queue://jobs")();
+  await sleep(5_000);
+
+  for (let count = 0; count < 10; count += 1) await us.send("jobs", "job");
+  await sleep(10_000);
+
+  expect(peer.listMessages()).toEqual([]);
+});
+
+it("keeps its consumers and their queues through a cut, and releases them without a successor", async () => {
+  const { us, admin, calls, connectPeer } = await start();
+  await us.consume("orders", ignore, { priority: -1 });
+  const connect = async () => {
+    const peer = await connectPeer();
+    for (const address of ["orders", "jobs", "topic://prices"]) peer.addConsumer(address);
+    await sleep(60_000);
+    return peer;
+  };
+  const first = await connect();
+  await us.send("orders", "unanswered");
+  await sleep(5_000);
+  calls.length = 0;
+
+  first.client.crash();
+  await sleep(5_000);
+  const second = await connect();
+  await us.send("jobs", "job");
+  await us.publish("prices", "price");
+  await sleep(10_000);
+
+  expect(second.listMessages()).toHaveLength(3);
+  expect(calls.filter(({ operation }) => operation === "CreateQueue")).toEqual([]);
+  expect(calls.some(({ operation }) => operation === "ReceiveMessage")).toBe(true);
+  second.client.crash();
+  await sleep(60_000);
+  const { items } = await admin.listConsumers({ broker: "us" });
+  expect(items.filter(({ name }) => name?.includes("dc1"))).toEqual([]);
+});
+
+it("opens new consumers if another gateway has closed the suspended ones", async () => {
+  const { us, gateway, connectPeer, startGateway } = await start();
+  const other = await startGateway("us");
+  let peer = await connectPeer();
+  for (const next of [other, gateway]) {
+    peer.addConsumer("topic://prices");
+    await sleep(10_000);
+    peer.client.crash();
+    peer = await connectPeer({}, next);
+  }
+  peer.addConsumer("topic://prices");
+  await sleep(120_000);
+
+  await us.publish("prices", "price");
+  await sleep(10_000);
+
+  expect(peer.listMessages()).toHaveLength(1);
+});
+
+it("warns of the second copies that an exclusive consumer gets", async () => {
+  const { us, connectPeer, listProblems } = await start();
+  await us.consume(virtualQueue, ignore, { exclusive: true });
+  await us.subscribe("VirtualTopic.x", ignore);
+  const { client } = await connectPeer();
+  await sleep(60_000);
+
+  await client.send("topic://VirtualTopic.x", "order");
+
+  expect(listProblems()).toContainEqual(expect.stringContaining("has an exclusive consumer"));
+});
+
+it("ignores selectors that cannot cross, with a warning", async () => {
+  const { us, connectPeer, listProblems } = await start();
+  const peer = await connectPeer({ properties: { conduitSubscriptions: "false" } });
+  peer.addConsumer("jobs", { selector: "XPATH '//order'" });
+  for (let n = 0; n < 21; n += 1) peer.addConsumer("orders", { selector: `n = ${n}` });
+  await sleep(60_000);
+
+  for (const queue of ["jobs", "orders"]) await us.send(queue, "text");
+  await sleep(10_000);
+
+  expect(peer.listMessages()).toHaveLength(2);
+  for (const queue of ["jobs", "orders"])
+    expect(listProblems()).toContainEqual(expect.stringContaining(`selectors of queue://${queue}`));
 });

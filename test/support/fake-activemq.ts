@@ -57,8 +57,8 @@ export async function connectAsActiveMq(port: number, options: ConnectorOptions)
 
   return {
     client,
-    /** Reports a consumer at ActiveMQ. */
-    addConsumer(address: string, fields: object = {}): void {
+    /** Reports a consumer at ActiveMQ, and returns a function that reports its end. */
+    addConsumer(address: string, fields: object = {}): () => void {
       const data = {
         type: "ConsumerInfo",
         consumerId: toConsumerId(++consumerCount),
@@ -66,6 +66,8 @@ export async function connectAsActiveMq(port: number, options: ConnectorOptions)
         ...fields,
       } as const;
       client.write(client.createMessage(advisoryTopic, "", { data }));
+      const removal = { type: "RemoveInfo", objectId: data.consumerId } as const;
+      return () => client.write(client.createMessage(advisoryTopic, "", { data: removal }));
     },
     /** Reports that a durable subscription was deleted. */
     unsubscribe(names: { clientId: string; subscriptionName: string }): void {

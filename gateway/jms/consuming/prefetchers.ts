@@ -18,6 +18,7 @@ import {
   getDurableId,
 } from "../../../core/destination/durable-queue.ts";
 import { describeFailure } from "../../../core/error-text.ts";
+import { connectionId } from "../../../core/ids.ts";
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
 import { Refusal } from "../../errors.ts";
@@ -56,7 +57,7 @@ export interface PrefetcherRequest {
   readonly user?: string | undefined;
   /** A feed would hide the name and selector of an ActiveMQ peer's subscriber from the broker. */
   readonly peerName?: string | undefined;
-  /** A peer's next link closes this one's consumers at the broker, so it must not reuse them. */
+  /** Starts the connection's id, so that a peer's next link can tell whose consumer it is. */
   readonly peerLink?: string | undefined;
 }
 
@@ -233,7 +234,9 @@ export class Prefetchers {
     // Each prefetcher is a connection of its own, so that it becomes ready without waiting for others.
     const context = {
       ...this.#context,
-      id: (durable && this.#predecessors?.createConnectionId()) ?? createConnectionId(),
+      id: request.peerLink
+        ? connectionId(`${request.peerLink}-${createConnectionId()}`)
+        : ((durable && this.#predecessors?.createConnectionId()) ?? createConnectionId()),
       user: request.user,
       ...(request.peerName && { clientName: toPeerClientName(request.peerName) }),
       onProblem: (problem: Error) => {

@@ -1,35 +1,63 @@
 import { durableRows } from "../../../core/broker/state/rows.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { ackTypes, type CommandOf, type WireMessage } from "../codec/commands.ts";
-import { covers } from "./connector.ts";
+import { covers, overlaps } from "./connector.ts";
+import { toFlowKey } from "./plan.ts";
 import type { Demand, PeerScope } from "./scope.ts";
 
 const advisoryTopics =
   "ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic";
+const connectionTopic = "ActiveMQ.Advisory.Connection";
+
+/** A queue consumer that closes within this time is polling. Its demand lasts as long again. */
+const pollerMs = 20_000;
+/** The consumers of a lost link count for this long, while ActiveMQ reports them again. */
+const reportMs = 10_000;
+
+interface Known {
+  readonly demand: Demand;
+  readonly since: number;
+}
 
 /** ActiveMQ's consumers, as its advisories report them. */
 export class ActiveMqDemand {
   readonly #scope: PeerScope;
   readonly #consumerId: CommandOf<"ConsumerInfo">["consumerId"];
   /** By consumer id. A durable subscription is here by its name, and stays while it is offline. */
-  readonly #consumers = new Map<string, Demand>();
+  readonly #consumers = new Map<string, Known>();
+  /** By flow key, the demand that outlasts its consumers. */
+  readonly #lingering = new Map<string, { readonly demand: Demand; readonly until: number }>();
   #inherited: readonly Demand[] | undefined;
 
-  constructor(scope: PeerScope) {
+  /** @param earlier That of the connector's lost link. */
+  constructor(scope: PeerScope, earlier?: ActiveMqDemand) {
     this.#scope = scope;
     const connectionId = `ID:${scope.connection.id}`;
     this.#consumerId = { type: "ConsumerId", connectionId, sessionId: 1, value: 1 };
+    for (const { demand } of earlier ? earlier.#consumers.values() : [])
+      if (!demand.isDurable) this.#keep(demand, reportMs);
   }
 
-  /** ActiveMQ first repeats the advisories of the consumers that exist. */
+  /**
+   * ActiveMQ first repeats the advisories of the consumers that exist. It withholds those beyond
+   * the `networkTTL`, so only its connections show that it has a network of its own.
+   */
   subscribe(): void {
-    this.#scope.channel.write({
-      type: "ConsumerInfo",
-      consumerId: this.#consumerId,
-      destination: { type: "topic", name: advisoryTopics },
-      prefetchSize: 1_000,
-      isDispatchAsync: true,
-    });
+    const { channel, connector } = this.#scope;
+    // The advisories of a topic that the connector filters out would pile up in ActiveMQ.
+    const isCarried =
+      connector.included.length === 0 &&
+      !connector.excluded.some((each) => overlaps(each, { kind: "topic", name: connectionTopic }));
+    const names = [advisoryTopics];
+    if (connector.networkTtl < 2 && isCarried) names.push(connectionTopic);
+    for (const [index, name] of names.entries())
+      channel.write({
+        type: "ConsumerInfo",
+        consumerId: { ...this.#consumerId, value: index + 1 },
+        destination: { type: "topic", name },
+        prefetchSize: 1_000,
+        isDispatchAsync: true,
+      });
   }
 
   /**
@@ -43,16 +71,23 @@ export class ActiveMqDemand {
     const usable = inherited.filter(({ destination: { kind, name } }) =>
       connection.rights.allows("consume", destinations.resolve({ type: kind, name })),
     );
+    for (const [key, { until }] of this.#lingering)
+      if (until <= Date.now()) this.#lingering.delete(key);
     // A second subscription would let new messages overtake the backlog.
-    const others = [...this.#consumers.values()].filter(
-      ({ destination }) => !usable.some((each) => covers(each.destination, destination)),
-    );
+    const others = [...this.#consumers.values(), ...this.#lingering.values()]
+      .map(({ demand }) => demand)
+      .filter(({ destination }) => !usable.some((each) => covers(each.destination, destination)));
     return [...inherited, ...others];
   }
 
   onAdvisory({ data, destination, messageId }: WireMessage): void {
+    // ActiveMQ expects no acknowledgement of these.
+    if (destination?.name === connectionTopic) {
+      if (data?.type === "ConnectionInfo") this.#checkConnection(data.connectionId.value);
+      return;
+    }
     if (data?.type === "ConsumerInfo") this.#add(data);
-    else if (data?.type === "RemoveInfo") this.#consumers.delete(JSON.stringify(data.objectId));
+    else if (data?.type === "RemoveInfo") this.#remove(data);
     else if (data?.type === "RemoveSubscriptionInfo") this.#consumers.delete(toDurableId(data));
     this.#scope.channel.write({
       type: "MessageAck",
@@ -68,12 +103,45 @@ export class ActiveMqDemand {
     const { brokerId, connector } = this.#scope;
     const { destination, brokerPath = [], isBrowser } = info;
     const isFromSpanMq = brokerPath.some((broker) => broker?.value === brokerId);
-    if (isBrowser || isFromSpanMq || brokerPath.length >= connector.consumerTtl) return;
+    if (isBrowser || isFromSpanMq) return;
+    if (brokerPath.length >= connector.networkTtl) this.#warnOfTtl(brokerPath.length);
+    if (brokerPath.length >= connector.consumerTtl) return;
     const isDurable = destination.type === "topic" && info.subscriptionName !== undefined;
-    this.#consumers.set(isDurable ? toDurableId(info) : JSON.stringify(info.consumerId), {
+    const demand = {
       destination: { kind: destination.type, name: destination.name },
       isDurable,
-    });
+      selector: (destination.type === "queue" && info.selector?.trim()) || undefined,
+    };
+    const id = isDurable ? toDurableId(info) : JSON.stringify(info.consumerId);
+    this.#consumers.set(id, { demand, since: Date.now() });
+  }
+
+  #remove({ objectId }: CommandOf<"RemoveInfo">): void {
+    // ActiveMQ does report the end of a consumer that is too far away.
+    if (objectId.type === "ConsumerId") this.#checkConnection(objectId.connectionId);
+    const id = JSON.stringify(objectId);
+    const known = this.#consumers.get(id);
+    this.#consumers.delete(id);
+    if (known?.demand.destination.kind === "queue" && Date.now() - known.since < pollerMs)
+      this.#keep({ ...known.demand, isAway: true }, pollerMs);
+  }
+
+  #keep(demand: Demand, durationMs: number): void {
+    this.#lingering.set(toFlowKey(demand), { demand, until: Date.now() + durationMs });
+  }
+
+  /** The id of a network connector's connection starts with `LOCAL->REMOTE`. */
+  #checkConnection(id = ""): void {
+    const { brokerId, connector } = this.#scope;
+    if (connector.networkTtl < 2 && id.includes("->") && !id.includes(brokerId)) this.#warnOfTtl(1);
+  }
+
+  /** A backlog can come from one far broker, wait at another, and return before it crosses. */
+  #warnOfTtl(hops: number): void {
+    this.#scope.warn(
+      "it is linked to other ActiveMQ brokers, whose messages and consumers do not reach SpanMQ: " +
+        `set networkTTL="${3 * hops + 1}" on the connector, and add 3 for each further hop to a broker`,
+    );
   }
 
   async #readSubscriptions(): Promise<Demand[]> {

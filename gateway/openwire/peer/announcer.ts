@@ -83,6 +83,7 @@ export class Announcer {
       destination: { type: kind, name },
       // Otherwise a wildcard would go on attracting messages for as long as a queue that it covers.
       isNetworkSubscription: kind === "queue",
+      selector: demand.selector,
       ...(demand.isDurable && { clientId: this.#scope.brokerId, subscriptionName: name }),
     });
   }

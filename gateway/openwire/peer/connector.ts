@@ -17,10 +17,14 @@ export interface Connector {
   /** False for a `staticBridge`, which exchanges no advisories. */
   readonly followsDemand: boolean;
   readonly carriesReplies: boolean;
+  /** True with `conduitSubscriptions="false"`. Otherwise ActiveMQ ignores a network's selectors. */
+  readonly carriesSelectors: boolean;
   readonly prefetchSize: number;
   /** That of the peer's consumers in SpanMQ. */
   readonly priority: number;
   readonly consumerTtl: number;
+  /** The lower of `consumerTTL` and `messageTTL`. */
+  readonly networkTtl: number;
   readonly excluded: readonly Destination[];
   readonly staticallyIncluded: readonly Listed[];
   /** Empty if every destination is included. */
@@ -30,7 +34,6 @@ export interface Connector {
 
 /** Each option, with the value at which it would make a difference. */
 const ignoredOptions = {
-  conduitSubscriptions: "false",
   conduitNetworkQueueSubscriptions: "true",
   suppressDuplicateQueueSubscriptions: "true",
   syncDurableSubs: "true",
@@ -47,17 +50,13 @@ export function parseConnector(info: CommandOf<"BrokerInfo">): Connector {
   const dynamic = parseList(properties.get("dynamicallyIncludedDestinations"));
   const followsDemand = properties.get("staticBridge") !== "true";
   const hasLowPriority = properties.get("decreaseNetworkConsumerPriority") === "true";
-  const consumerTtl = readNumber("consumerTTL", 1);
+  const readTtl = (key: string): number =>
+    readNumber(key, 1) < 0 ? Number.POSITIVE_INFINITY : readNumber(key, 1);
   const warnings = Object.entries(ignoredOptions)
     .filter(([key, value]) => properties.get(key) === value)
     .map(([key, value]) => `the gateway ignores the connector's ${key}="${value}"`);
   if (dynamic.some(({ isForcedDurable }) => isForcedDurable))
     warnings.push("the gateway ignores forceDurable in dynamicallyIncludedDestinations");
-  if (consumerTtl !== 1 || readNumber("messageTTL", 1) !== 1)
-    warnings.push(
-      "the connector's networkTTL is not 1. Topic messages are duplicated if ActiveMQ has a " +
-        "second route to SpanMQ: connect only one broker of an ActiveMQ network",
-    );
   return {
     brokerName: info.brokerName ?? "",
     name: properties.get("name") ?? "NC",
@@ -65,9 +64,11 @@ export function parseConnector(info: CommandOf<"BrokerInfo">): Connector {
     followsDemand,
     carriesReplies:
       info.isDuplex && followsDemand && properties.get("bridgeTempDestinations") !== "false",
+    carriesSelectors: properties.get("conduitSubscriptions") === "false",
     prefetchSize: Math.max(1, readNumber("prefetchSize", 1_000)),
     priority: hasLowPriority ? readNumber("consumerPriorityBase", -5) : 0,
-    consumerTtl: consumerTtl < 0 ? Number.POSITIVE_INFINITY : consumerTtl,
+    consumerTtl: readTtl("consumerTTL"),
+    networkTtl: Math.min(readTtl("consumerTTL"), readTtl("messageTTL")),
     excluded: parseList(properties.get("excludedDestinations")),
     staticallyIncluded,
     included: dynamic.length > 0 ? [...dynamic, ...staticallyIncluded] : [],

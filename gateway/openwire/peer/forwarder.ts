@@ -1,74 +1,106 @@
 import { toDestinationKey } from "../../../core/destination/destination.ts";
 import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
-import type { Consumer, ConsumerSink } from "../../jms/consumer.ts";
+import { Consumer, type ConsumerSink } from "../../jms/consumer.ts";
 import type { ConsumerRequest } from "../../jms/consumer-request.ts";
 import type { HeldMessage } from "../../jms/consuming/held-message.ts";
-import type { PeerScope } from "./scope.ts";
+import type { ConnectionScope } from "../../jms/scope.ts";
+import { fallbackPriority, type PeerScope } from "./scope.ts";
 import type { Sender } from "./sender.ts";
 
 const firstRetryMs = 2_000;
 const maxRetryMs = 60_000;
 
+/** The link that a forwarder sends on. */
+export interface Outlet {
+  readonly scope: PeerScope;
+  readonly sender: Sender;
+}
+
 /** Consumes one destination for the peer. It deletes a message only when ActiveMQ has accepted it. */
 export class Forwarder implements ConsumerSink {
-  readonly #scope: PeerScope;
-  readonly #sender: Sender;
   readonly #request: ConsumerRequest;
-  readonly #isBacklog: boolean;
-  readonly #unanswered = new Set<Promise<void>>();
+  readonly #owner: ConnectionScope;
+  readonly #unanswered = new Map<HeldMessage, Promise<void>>();
+  #outlet: Outlet;
   #consumer: Consumer;
   #retryMs = firstRetryMs;
   #retryTimer: NodeJS.Timeout | undefined;
   #isStopping = false;
+  #isOpen = false;
 
-  constructor(scope: PeerScope, sender: Sender, request: ConsumerRequest, isBacklog = false) {
-    this.#scope = scope;
-    this.#sender = sender;
+  /** @param owner Replaces the link's connection, for a consumer that can outlast it. */
+  constructor(outlet: Outlet, request: ConsumerRequest, owner?: ConnectionScope) {
+    this.#outlet = outlet;
     this.#request = request;
-    this.#isBacklog = isBacklog;
-    this.#consumer = scope.connection.consume(request, this);
+    this.#owner = owner ?? outlet.scope.connection;
+    this.#consumer = new Consumer(this.#owner, request, this);
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen && !this.#isStopping;
+  }
+
+  /** Resolves when the current attempt to open has succeeded or failed. */
+  get opened(): Promise<void> {
+    return this.#consumer.opened;
   }
 
   get credit(): number {
-    const { prefetchSize } = this.#scope.connector;
+    const { prefetchSize } = this.#outlet.scope.connector;
     return this.#isStopping ? 0 : Math.max(0, prefetchSize - this.#unanswered.size);
   }
 
   onOpen(): void {
+    this.#isOpen = true;
     this.#retryMs = firstRetryMs;
   }
 
   encode(message: Message): Buffer {
-    return this.#sender.encode(message, this.#isBacklog);
+    return this.#outlet.sender.encode(message, this.#request.priority === fallbackPriority);
   }
 
   deliver(frame: Buffer, held: HeldMessage): void {
     const consumer = this.#consumer;
-    const answered = this.#sender.send(held.message, frame).then((refusal) => {
-      this.#unanswered.delete(answered);
+    const answered = this.#outlet.sender.send(held.message, frame).then((refusal) => {
+      this.#unanswered.delete(held);
       consumer.settle(held, refusal === undefined ? "accepted" : "failed");
       this.#consumer.resume();
     });
-    this.#unanswered.add(answered);
+    this.#unanswered.set(held, answered);
   }
 
   /** For example, a gateway that died still holds the durable subscription, until its lease ends. */
   fail(error: unknown): void {
-    const { connection, warn } = this.#scope;
+    const { connection, warn } = this.#outlet.scope;
+    this.#isOpen = false;
     if (this.#isStopping || connection.hasEnded()) return;
     const name = toDestinationKey(this.#request.destination);
     warn(`${name} is not forwarded to it yet, and the gateway retries: ${describeFailure(error)}`);
     this.#retryTimer = setTimeout(() => {
-      this.#consumer = connection.consume(this.#request, this);
+      this.#consumer = new Consumer(this.#owner, this.#request, this);
     }, this.#retryMs);
     this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs);
+  }
+
+  /** Returns the unanswered messages, and keeps the consumer from ending with its link. */
+  suspend(): void {
+    this.#outlet.scope.connection.receivers.delete(this.#consumer);
+    for (const held of this.#unanswered.keys()) this.#consumer.settle(held, "released");
+    this.#unanswered.clear();
+  }
+
+  resume(outlet: Outlet): void {
+    this.#outlet = outlet;
+    outlet.scope.connection.receivers.add(this.#consumer);
+    this.#consumer.resume();
   }
 
   /** Waits for ActiveMQ's answers first, so that no message is sent twice. */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    await Promise.race([Promise.all(this.#unanswered), this.#scope.connection.finished]);
+    const { finished } = this.#outlet.scope.connection;
+    await Promise.race([Promise.all(this.#unanswered.values()), finished]);
     this.abort();
   }
 

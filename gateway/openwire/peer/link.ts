@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
-import { closeAbandonedConnection, toDurableKey } from "../../../client/internal.ts";
-import { connectionRows } from "../../../core/broker/state/rows.ts";
 import { advisoryPrefix } from "../../../core/destination/advisory-topic.ts";
 import { toDestinationKey } from "../../../core/destination/destination.ts";
-import { type DurableKey, peerClientPrefix } from "../../../core/destination/durable-queue.ts";
+import { peerClientPrefix } from "../../../core/destination/durable-queue.ts";
 import { describeFailure } from "../../../core/error-text.ts";
 import { createPeerCounters } from "../../counters.ts";
 import { Refusal, unsupported } from "../../errors.ts";
 import type { ClientConnection } from "../../jms/connection.ts";
-import type { ConsumerRequest } from "../../jms/consumer-request.ts";
-import { toPeerClientName } from "../../jms/consuming/prefetchers.ts";
+import type { Ending } from "../../jms/scope.ts";
 import type { Service } from "../../jms/service.ts";
+import { shortenName } from "../../shorten-name.ts";
 import {
   type Command,
   type CommandOf,
@@ -23,34 +21,31 @@ import { TemporaryNames } from "../session/temporary-names.ts";
 import { ActiveMqDemand } from "./activemq-demand.ts";
 import { Announcer } from "./announcer.ts";
 import { type Connector, parseConnector, selectCarried } from "./connector.ts";
-import { Forwarder } from "./forwarder.ts";
-import { shorten } from "./names.ts";
-import { checkAccess, type Outflow, type Plan, planFlows, toFlowKey } from "./plan.ts";
+import { Outflows } from "./outflows.ts";
+import { type Consumers, checkAccess, type Plan, planFlows } from "./plan.ts";
 import { Receiver } from "./receiver.ts";
 import { Replies } from "./replies.ts";
-import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
+import type { PeerScope } from "./scope.ts";
 import { Sender } from "./sender.ts";
 import { SpanMqDemand } from "./spanmq-demand.ts";
+import { VirtualCopies } from "./virtual-copies.ts";
 
 const updateIntervalMs = 1_000;
+/** A lost link's consumers wait this long for its successor, and keep their share of messages. */
+const suspendMs = 30_000;
 const maxRememberedWarnings = 10_000;
 
 /** What the peers of one gateway share. */
 export interface PeerState {
   readonly service: Service;
   readonly brokerId: string;
-  readonly connectors: Set<Connector>;
+  /** By `BROKER/CONNECTOR`. A lost link stays while its consumers are suspended. */
+  readonly links: Map<string, PeerLink>;
 }
 
-// Changing a selector would replace the durable subscriptions that have it, and their messages.
-const notFromPeer = `${peerProperty} IS NULL OR ${peerProperty} <> JMSMessageID`;
-const fromPeer = `${peerProperty} = JMSMessageID`;
-
-interface Running {
-  readonly forwarder: Forwarder;
-  readonly subscription: DurableKey | undefined;
-  isWanted: boolean;
-  isStopping?: true;
+interface Inheritance {
+  readonly outflows: Outflows;
+  readonly activeMq: ActiveMqDemand;
 }
 
 /** Serves an ActiveMQ broker's network connector, as another ActiveMQ broker would. */
@@ -61,28 +56,28 @@ export class PeerLink {
   readonly #spanMq: SpanMqDemand;
   readonly #activeMq: ActiveMqDemand;
   readonly #announcer: Announcer;
+  readonly #copies: VirtualCopies;
   readonly #sender: Sender;
   readonly #outflows: Outflows;
   readonly #replies: Replies;
   readonly #warnings = new Set<string>();
-  #planned: { readonly demand: readonly Demand[][]; readonly plan: Plan } | undefined;
+  #planned: { readonly consumers: Consumers; readonly plan: Plan } | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   /** Throws a `Refusal` if the broker cannot be a peer. */
   constructor(shared: PeerState, channel: Channel, info: CommandOf<"BrokerInfo">) {
-    const { service, brokerId, connectors } = shared;
+    const { service, brokerId, links } = shared;
     const connector = parseConnector(info);
-    const name = shorten(`${connector.brokerName}/${connector.name}`);
+    const name = shortenName(`${connector.brokerName}/${connector.name}`);
     checkLogin(channel, name);
+    const earlier = links.get(name);
+    if (earlier) earlier.#yieldTo(channel);
     this.connection = service.connect(channel.peer, {
-      clientID: shorten(peerClientPrefix + name),
+      clientID: shortenName(peerClientPrefix + name),
       ownsClientID: true,
       namesKinds: true,
       peerName: name,
-      onEnd: () => {
-        connectors.delete(connector);
-        this.#end();
-      },
+      onEnd: (ending) => this.#end(ending, () => links.get(name) === this && links.delete(name)),
     });
     const { peers } = this.connection.broker;
     const counters = peers.get(name) ?? createPeerCounters();
@@ -99,26 +94,35 @@ export class PeerLink {
       warn: (text) => this.#warn(`ActiveMQ peer ${name}: ${text}`),
     };
     this.#scope = scope;
+    const inherited = earlier ? earlier.#handOver(scope) : undefined;
     this.#spanMq = new SpanMqDemand(scope);
-    this.#activeMq = new ActiveMqDemand(scope);
+    this.#activeMq = new ActiveMqDemand(scope, inherited?.activeMq);
     this.#announcer = new Announcer(scope);
-    this.#sender = new Sender(scope, (message) => this.#replies.prepareOutgoing(message));
-    this.#outflows = new Outflows(scope, this.#sender);
+    this.#copies = new VirtualCopies(scope, (sink) => this.#outflows.add(sink));
+    this.#sender = new Sender(scope, this.#copies, (sent) => this.#replies.prepareOutgoing(sent));
+    const outlet = { scope, sender: this.#sender };
+    this.#outflows = inherited?.outflows ?? new Outflows(outlet);
     this.#replies = new Replies(scope, names, this.#announcer, this.#sender);
-    this.receiver = new Receiver(scope, this.#replies);
+    this.receiver = new Receiver(scope, this.#replies, this.#copies);
+    links.delete(name);
     checkSetup(scope);
-    warnOfSetup(scope, connectors);
-    connectors.add(connector);
+    const others = [...links.values()].filter(({ connection }) => !connection.hasEnded());
+    warnOfSetup(
+      scope,
+      others.map((link) => link.#scope.connector),
+    );
+    links.set(name, this);
     counters.isConnected = true;
     if (connector.isDuplex && connector.followsDemand) this.#activeMq.subscribe();
-    void closePredecessors(scope).then(() => this.#update());
+    // ActiveMQ's durable subscriptions deliver at once, and the receiver needs the first plan.
+    channel.peer.waitFor(this.#outflows.start(outlet).then(() => this.#update()));
   }
 
   /** Commands such as ProducerInfo need no action, and ActiveMQ waits for no answer to them. */
   handle(command: Command, frameBytes: number): void {
-    if (this.connection.hasEnded()) return;
     if ("messageId" in command && command.type !== "MessagePull")
       this.#onMessage(command, frameBytes);
+    else if (this.connection.hasEnded()) return;
     else if (command.type === "ConsumerInfo") this.#announcer.start(command);
     else if (command.type === "Response" || command.type === "ExceptionResponse")
       this.#sender.onAnswer(command);
@@ -127,10 +131,11 @@ export class PeerLink {
   #onMessage(message: WireMessage, frameBytes: number): void {
     const { destination, data } = message;
     if (destination?.type !== "topic" || !destination.name.startsWith(advisoryPrefix)) {
-      this.receiver.receive(message, frameBytes);
+      if (this.connection.hasEnded()) this.receiver.ignore(message, "its link had closed");
+      else this.receiver.receive(message, frameBytes);
       return;
     }
-    if (!this.#scope.connector.isDuplex) return;
+    if (this.connection.hasEnded() || !this.#scope.connector.isDuplex) return;
     this.#activeMq.onAdvisory(message);
     if (data?.type === "DestinationInfo" && data.operation === destinationOperations.remove)
       this.#replies.onDeleted(data.destination);
@@ -140,10 +145,12 @@ export class PeerLink {
   async #update(): Promise<void> {
     const { connection, connector, warn } = this.#scope;
     try {
+      await this.#copies.load();
       const spanMq = await this.#spanMq.read();
-      const activeMq: Demand[] = connector.isDuplex ? await this.#activeMq.read() : [];
+      const activeMq = connector.isDuplex ? await this.#activeMq.read() : [];
       if (connection.hasEnded()) return;
-      const { inflows, outflows } = this.#plan(spanMq, activeMq);
+      const { inflows, statics, outflows } = this.#plan({ spanMq, activeMq });
+      this.receiver.update([...inflows, ...statics]);
       this.#announcer.update(inflows.filter((each) => !this.receiver.includesDeniedQueue(each)));
       this.#outflows.update(outflows);
       this.#replies.expire(Date.now());
@@ -154,19 +161,50 @@ export class PeerLink {
     this.#timer = setTimeout(() => void this.#update(), updateIntervalMs);
   }
 
-  /** Planning compares each queue on one side with each on the other, so a plan is reused. */
-  #plan(spanMq: Demand[], activeMq: Demand[]): Plan {
-    const demand = [spanMq, activeMq];
-    if (!this.#planned || !isDeepStrictEqual(this.#planned.demand, demand))
-      this.#planned = { demand, plan: planFlows(this.#scope, spanMq, activeMq) };
-    return this.#planned.plan;
+  /** Planning checks every destination, so a plan is reused. */
+  #plan(consumers: Consumers): Plan {
+    if (this.#planned && isDeepStrictEqual(this.#planned.consumers, consumers))
+      return this.#planned.plan;
+    const copies = this.#copies;
+    const plan = copies.update(consumers, () =>
+      planFlows(this.#scope, consumers, (queue) => copies.allowsOutgoing(queue)),
+    );
+    this.#planned = { consumers, plan };
+    return plan;
   }
 
-  #end(): void {
+  /** A firewall can reset only ActiveMQ's end of the socket. Another login gets no such right. */
+  #yieldTo({ peer }: Channel): void {
+    const { connection, channel, warn } = this.#scope;
+    if (connection.hasEnded() || peer.user?.username !== connection.rights.username) return;
+    warn("a new link replaces its old one. If this repeats, give each broker its own brokerName");
+    connection.end("lost");
+    channel.peer.close(new Refusal("unavailable", "the connector has connected again"));
+  }
+
+  /** The new link gets the suspended consumers if its settings and rights are the same. */
+  #handOver({ connector, channel }: PeerScope): Inheritance | undefined {
+    clearTimeout(this.#timer);
+    const isSame =
+      isDeepStrictEqual(connector, this.#scope.connector) &&
+      isDeepStrictEqual(channel.peer.user, this.#scope.channel.peer.user);
+    if (isSame) return { outflows: this.#outflows, activeMq: this.#activeMq };
+    this.#outflows.abort();
+    return undefined;
+  }
+
+  #end(ending: Ending, forget: () => void): void {
     clearTimeout(this.#timer);
     this.#scope.counters.isConnected = false;
-    this.#outflows.abort();
     this.#replies.abort();
+    const release = (): void => {
+      this.#outflows.abort();
+      forget();
+    };
+    if (ending === "lost") {
+      this.#outflows.suspend();
+      this.#timer = setTimeout(release, suspendMs).unref();
+    } else release();
   }
 
   #warn(text: string): void {
@@ -206,98 +244,21 @@ function checkSetup(scope: PeerScope): void {
   }
 }
 
-function warnOfSetup({ connector, warn }: PeerScope, others: ReadonlySet<Connector>): void {
+/** @param others The connectors of the gateway's other links. */
+function warnOfSetup({ connector, warn }: PeerScope, others: readonly Connector[]): void {
   for (const warning of connector.warnings) warn(warning);
   const topics = selectCarried(connector, { kind: "topic", name: ">" });
   for (const other of others) {
-    const isShared = topics.some((topic) => selectCarried(other, topic).length > 0);
-    if (isShared && other.brokerName === connector.brokerName)
+    if (!topics.some((topic) => selectCarried(other, topic).length > 0)) continue;
+    if (other.brokerName === connector.brokerName)
       warn(
         `its connector ${other.name} is a second route for the same topics, which duplicates ` +
           "their messages: exclude the topics from one connector",
       );
-  }
-}
-
-/**
- * Closes the consumers that the connector's earlier links left at the broker. ActiveMQ admits one
- * link for each connector, so none of them is in use. After a gateway's crash, they would otherwise
- * keep their messages for 13 minutes. Call it before this link opens any consumer. Never rejects.
- */
-async function closePredecessors({ connection, warn }: PeerScope): Promise<void> {
-  const { context } = connection.broker;
-  const name = toPeerClientName(connection.peerName ?? "");
-  try {
-    const rows = await connectionRows(context.stateStore).list();
-    // A later link may have opened its consumers meanwhile.
-    if (connection.hasEnded()) return;
-    const left = rows.filter(({ value }) => value.client?.name === name && !value.closed);
-    await Promise.all(left.map(({ value }) => closeAbandonedConnection(context, value.connection)));
-  } catch (error) {
-    warn(`its earlier consumers keep their messages until they expire: ${describeFailure(error)}`);
-  }
-}
-
-/** The gateway's consumers for ActiveMQ. As in a conduit, applications' selectors do not count. */
-class Outflows {
-  readonly #scope: PeerScope;
-  readonly #sender: Sender;
-  readonly #running = new Map<string, Running>();
-
-  constructor(scope: PeerScope, sender: Sender) {
-    this.#scope = scope;
-    this.#sender = sender;
-  }
-
-  /** One that is wanted again while it stops keeps its subscription, and starts at a later update. */
-  update(outflows: readonly Outflow[]): void {
-    const wanted = new Map(outflows.map((outflow) => [toFlowKey(outflow), outflow]));
-    for (const [key, running] of this.#running) {
-      running.isWanted = wanted.has(key);
-      if (!running.isWanted && !running.isStopping) void this.#stop(key, running);
-    }
-    for (const [key, outflow] of wanted) {
-      if (this.#running.has(key)) continue;
-      const request = this.#toRequest(outflow);
-      const forwarder = new Forwarder(this.#scope, this.#sender, request, outflow.isBacklog);
-      this.#running.set(key, {
-        forwarder,
-        subscription: request.subscription?.key,
-        isWanted: true,
-      });
-    }
-  }
-
-  /** The durable subscriptions stay, and collect messages until the peer returns. */
-  abort(): void {
-    for (const { forwarder } of this.#running.values()) forwarder.abort();
-  }
-
-  async #stop(key: string, running: Running): Promise<void> {
-    const { connection, warn } = this.#scope;
-    const { forwarder, subscription } = running;
-    running.isStopping = true;
-    await forwarder.stop();
-    try {
-      if (subscription && !running.isWanted && !connection.hasEnded())
-        await connection.unsubscribe(subscription);
-    } catch (error) {
+    else if (Math.max(other.networkTtl, connector.networkTtl) > 1)
       warn(
-        `its subscription to ${subscription?.subscriptionName} stays: ${describeFailure(error)}`,
+        `if it is linked to the peer ${other.brokerName}, it is a second route, which duplicates ` +
+          "topic messages: connect only one broker of an ActiveMQ network",
       );
-    }
-    this.#running.delete(key);
-  }
-
-  #toRequest({ destination: { kind, name }, isDurable, isBacklog }: Outflow): ConsumerRequest {
-    const { connection, connector, destinations } = this.#scope;
-    return {
-      destination: destinations.resolve({ type: kind, name }),
-      selector: isBacklog ? fromPeer : notFromPeer,
-      priority: kind === "queue" ? connector.priority : 0,
-      subscription: isDurable
-        ? { key: toDurableKey(connection.clientID, shorten(name)), isShared: false }
-        : undefined,
-    };
   }
 }

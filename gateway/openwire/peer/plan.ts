@@ -3,52 +3,90 @@
 import { toQueue } from "../../../core/config/homes.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isPattern } from "../../../core/destination/filter.ts";
-import { listDirectSources } from "../../../core/destination/virtual.ts";
 import { describeFailure } from "../../../core/error-text.ts";
+import { groupBy } from "../../../core/group-by.ts";
 import { checkExists } from "../../jms/destinations/addresses.ts";
-import { canDeduplicate } from "../session/producers.ts";
+import { canDeduplicate } from "../../jms/sending/duplicate-ids.ts";
 import { covers, overlaps, selectCarried } from "./connector.ts";
 import type { Demand, PeerScope } from "./scope.ts";
+import { dropUncarriedSelectors, warnOfIgnoredSelectors } from "./selectors.ts";
 
 /** A consumer that the gateway opens in SpanMQ for the peer. */
 export interface Outflow extends Demand {
-  /** It takes only the messages that came from a peer. Any other takes only those that did not. */
-  readonly isBacklog?: true;
+  /**
+   * By default, it competes with applications for the messages that did not come from a peer. A
+   * `fallback` takes any message that no application wants, and a `sink` takes second copies.
+   */
+  readonly role?: "fallback" | "sink";
 }
 
 export interface Plan {
   /** What the gateway asks ActiveMQ for. */
   readonly inflows: readonly Demand[];
+  /** What ActiveMQ forwards without being asked. */
+  readonly statics: readonly Demand[];
   readonly outflows: readonly Outflow[];
+}
+
+export interface Consumers {
+  readonly spanMq: readonly Demand[];
+  readonly activeMq: readonly Demand[];
 }
 
 type Action = "send" | "consume";
 
+/** @param allowsQueue Whether the queue's messages may go to ActiveMQ. */
 export function planFlows(
   scope: PeerScope,
-  spanMq: readonly Demand[],
-  activeMq: readonly Demand[],
+  { spanMq, activeMq }: Consumers,
+  allowsQueue: (queue: Destination) => boolean,
 ): Plan {
   const { isDuplex, followsDemand, staticallyIncluded } = scope.connector;
   const statics = staticallyIncluded.map((destination) => ({
     destination,
     isDurable: destination.isForcedDurable,
   }));
-  const inflows = followsDemand ? selectPossible(scope, "send", spanMq) : [];
-  const consumed = selectPossible(scope, "consume", activeMq);
-  const backlogs = consumed
-    .filter(({ destination }) => destination.kind === "queue")
-    .filter(({ destination }) => !spanMq.some((each) => overlaps(each.destination, destination)))
-    .map((demand): Outflow => ({ ...demand, isBacklog: true }));
+  const applications = dropUncarriedSelectors(scope, "send", spanMq);
+  const inflows = followsDemand ? selectPossible(scope, "send", applications) : [];
+  const findApplications = indexDemand(applications);
+  const consumed = selectPossible(
+    scope,
+    "consume",
+    dropUncarriedSelectors(scope, "consume", activeMq),
+  ).flatMap((demand) => toOutflows(demand, findApplications(demand.destination)));
   const forced = isDuplex ? selectPossible(scope, "consume", statics) : [];
-  warnOfVirtualTopics(scope, [...inflows, ...statics]);
-  warnOfVirtualTopics(scope, [...consumed, ...forced]);
+  const outflows = [...consumed, ...forced].filter(
+    ({ destination }) => destination.kind !== "queue" || allowsQueue(destination),
+  );
+  warnOfIgnoredSelectors(scope, activeMq, indexDemand(spanMq));
   warnOfStaticTopics(scope, inflows);
-  return { inflows, outflows: [...consumed, ...forced, ...backlogs] };
+  return { inflows, statics, outflows };
 }
 
-export function toFlowKey({ destination, isDurable, isBacklog }: Outflow): string {
-  return JSON.stringify([toDestinationKey(destination), isDurable, isBacklog]);
+export function toFlowKey({ destination, isDurable, selector, role }: Outflow): string {
+  return JSON.stringify([toDestinationKey(destination), isDurable, selector, role]);
+}
+
+/** A queue that no application consumes needs only a fallback, which can read its shared queue. */
+function toOutflows(demand: Demand, applications: readonly Demand[]): Outflow[] {
+  if (demand.destination.kind !== "queue") return [demand];
+  const outflows: Outflow[] = applications.length > 0 && !demand.isAway ? [demand] : [];
+  if (applications.every(({ selector }) => selector !== undefined))
+    outflows.push({ ...demand, role: "fallback" });
+  return outflows;
+}
+
+/** Returns a search for the demand that overlaps a destination. It is quick for plain names. */
+function indexDemand(demands: readonly Demand[]): (destination: Destination) => Demand[] {
+  const isPlain = ({ name }: Destination): boolean => !/[*>,]/.test(name);
+  const byKey = groupBy(demands, ({ destination }) => toDestinationKey(destination));
+  const patterns = demands.filter(({ destination }) => !isPlain(destination));
+  return (destination) => {
+    const candidates = isPlain(destination)
+      ? [...(byKey.get(toDestinationKey(destination)) ?? []), ...patterns]
+      : demands;
+    return candidates.filter((each) => overlaps(each.destination, destination));
+  };
 }
 
 /** Returns SpanMQ's destination. Throws unless it exists, and the login has the right. */
@@ -64,10 +102,13 @@ export function checkAccess(
 }
 
 function selectPossible(scope: PeerScope, action: Action, demands: readonly Demand[]): Demand[] {
-  const carried = demands.flatMap(({ destination, isDurable }) =>
-    selectCarried(scope.connector, destination).map((part) => ({ destination: part, isDurable })),
+  const carried = demands.flatMap((demand) =>
+    selectCarried(scope.connector, demand.destination).map((destination) => ({
+      ...demand,
+      destination,
+    })),
   );
-  const distinct = new Map(carried.map((demand) => [toFlowKey(demand), demand]));
+  const distinct = new Map(carried.map((each) => [`${each.isAway} ${toFlowKey(each)}`, each]));
   return [...distinct.values()].filter(({ destination }) => {
     const obstacle = findObstacle(scope, action, destination);
     const direction = action === "send" ? "from" : "to";
@@ -98,18 +139,6 @@ function findObstacle(
   if (action === "send" && !isPattern(resolved) && !canDeduplicate(broker, resolved))
     return 'the broker could not drop resent messages: remove "enableAudit": false from its policy';
   return undefined;
-}
-
-function warnOfVirtualTopics({ connection, warn }: PeerScope, flows: readonly Demand[]): void {
-  const { config } = connection.broker.context;
-  for (const { destination: queue } of flows)
-    for (const topic of listDirectSources(config, "virtual-topic", queue))
-      if (flows.some(({ destination }) => overlaps(destination, topic)))
-        warn(
-          `${toDestinationKey(topic)} crosses together with ${toDestinationKey(queue)}, so that ` +
-            "queue gets messages twice: exclude the topic on the connector, or exclude the " +
-            "consumer queues and statically include the topic",
-        );
 }
 
 /** ActiveMQ folds a durable subscription into the connector's ordinary one, which keeps nothing. */

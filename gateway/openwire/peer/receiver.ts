@@ -1,17 +1,21 @@
 import { setImmediate } from "node:timers/promises";
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import { isAccessDenied } from "../../../aws/errors.ts";
+import { gatewayFields } from "../../../client/internal.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
+import { isPattern } from "../../../core/destination/filter.ts";
 import { isTemporary } from "../../../core/destination/temporary.ts";
 import { type Reason, Refusal, toRefusal } from "../../errors.ts";
 import type { Sent } from "../../jms/producer.ts";
+import { canDeduplicate } from "../../jms/sending/duplicate-ids.ts";
 import type { MessageHead, WireMessage } from "../codec/commands.ts";
 import { formatProducerKey, fromWireMessage } from "../session/messages.ts";
-import { canDeduplicate, Producers } from "../session/producers.ts";
+import { Producers } from "../session/producers.ts";
 import { LocalTransactions } from "../session/transactions.ts";
 import { overlaps, selectCarried } from "./connector.ts";
 import type { Replies } from "./replies.ts";
 import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
+import type { VirtualCopies } from "./virtual-copies.ts";
 
 /** No later attempt could succeed. */
 const permanentReasons: readonly Reason[] = [
@@ -26,12 +30,15 @@ const permanentReasons: readonly Reason[] = [
 export class Receiver {
   readonly #scope: PeerScope;
   readonly #replies: Replies;
+  readonly #copies: VirtualCopies;
   readonly #producers: Producers;
   /** By key, the destinations that take no messages until an operator grants or declares them. */
   readonly #denied = new Map<string, Destination>();
+  #inflows: readonly Demand[] = [];
 
-  constructor(scope: PeerScope, replies: Replies) {
+  constructor(scope: PeerScope, replies: Replies, copies: VirtualCopies) {
     this.#scope = scope;
+    this.#copies = copies;
     this.#replies = replies;
     this.#producers = new Producers(
       {
@@ -44,21 +51,39 @@ export class Receiver {
     );
   }
 
+  /** Takes the subscriptions that ActiveMQ has for the connector. */
+  update(inflows: readonly Demand[]): void {
+    this.#inflows = inflows;
+  }
+
   receive(message: WireMessage, frameBytes: number): void {
     const { channel, connector, counters } = this.#scope;
     const { type: kind, name } = message.destination ?? { type: "queue", name: "" };
     // A wildcard subscription can match an excluded topic.
-    if (kind === "topic" && selectCarried(connector, { kind, name }).length === 0) {
+    const isExcluded = kind === "topic" && selectCarried(connector, { kind, name }).length === 0;
+    if (isExcluded || this.#copies.dropsIncoming(message)) {
       channel.confirm(message);
       return;
     }
     // Later messages must not overtake one that was denied.
-    if (this.#denied.has(toDestinationKey({ kind, name }))) return;
+    const key = toDestinationKey({ kind, name });
+    if (this.#denied.has(key) && this.#canWait({ kind, name })) {
+      this.ignore(message, `${key} is denied or undeclared`);
+      return;
+    }
     counters.receivedCount += 1;
     const send = (): void => this.#producers.send(message, frameBytes);
-    const mirroring = this.#replies.prepareIncoming(message.replyTo);
-    if (mirroring !== undefined) channel.peer.waitFor(mirroring.then(send));
+    const preparations = [
+      this.#replies.prepareIncoming(message.replyTo),
+      this.#copies.prepareIncoming(message),
+    ].filter((each) => each !== undefined);
+    if (preparations.length > 0) channel.peer.waitFor(Promise.all(preparations).then(send));
     else send();
+  }
+
+  /** ActiveMQ keeps a message that waits for an answer. It has already deleted any other. */
+  ignore({ isResponseRequired }: MessageHead, reason: string): void {
+    if (!isResponseRequired) this.#scope.connection.droppedSends.add(new Error(reason));
   }
 
   refuseOversized(head: MessageHead, length: number): void {
@@ -94,7 +119,7 @@ export class Receiver {
       isAudited ? { deduplicationId: sha256(`${sendId} ${key}`).slice(0, 40) } : {},
     );
     const properties = { ...options.properties, [peerProperty]: message.messageId.text ?? sendId };
-    return { destination, body, options: { ...options, properties } };
+    return { destination, body, options: keepExpiration({ ...options, properties }) };
   }
 
   #refuse(head: MessageHead, error: unknown): void {
@@ -104,19 +129,45 @@ export class Receiver {
     const isReply = isTemporary({ kind, name });
     const key = isReply ? "a temporary destination" : toDestinationKey({ kind, name });
     // The messages behind a denied one in its FIFO group fail too.
-    if (this.#denied.has(key)) return;
-    const isDenied = refusal.reason === "unauthorized" || isAccessDenied(error);
+    const wasDenied = this.#denied.has(key);
+    const isDenied = wasDenied || refusal.reason === "unauthorized" || isAccessDenied(error);
     // A wildcard can attract a queue that only ActiveMQ has. Its messages are not faulty.
     const isUnknownQueue = kind === "queue" && refusal.reason === "not-found";
-    if ((isDenied && !isReply) || isUnknownQueue) {
-      this.#denied.set(key, { kind, name });
-      warn(`${key} stays at ActiveMQ until the connector reconnects: ${refusal.message}`);
+    const isBlocked = (isDenied && !isReply) || isUnknownQueue;
+    if (isBlocked) this.#denied.set(key, { kind, name });
+    if (isBlocked && this.#canWait({ kind, name })) {
+      if (!wasDenied)
+        warn(`${key} stays at ActiveMQ until the connector reconnects: ${refusal.message}`);
     } else if (isDenied || permanentReasons.includes(refusal.reason))
       this.#deadLetter(head, key, refusal);
     else {
       warn(`the link closes, because a message of ${key} failed: ${refusal.message}`);
       connection.close(new Refusal("unavailable", refusal.message));
     }
+  }
+
+  /** A topic's unanswered messages would fill the prefetch that it shares with a wildcard's others. */
+  #canWait(destination: Destination): boolean {
+    const subscriptions = this.#listInflows(destination);
+    return (
+      destination.kind === "queue" || !subscriptions.some((each) => isPattern(each.destination))
+    );
+  }
+
+  #listInflows(destination: Destination): Demand[] {
+    return this.#inflows.filter((each) => overlaps(each.destination, destination));
+  }
+
+  /** ActiveMQ dead-letters only the persistent messages of queues and durable subscriptions. */
+  #describeOutcome(head: MessageHead): string {
+    const { type: kind, name } = head.destination ?? { type: "queue", name: "" };
+    if (!head.isResponseRequired) return "the gateway discards";
+    const isStored =
+      kind === "queue" || this.#listInflows({ kind, name }).some(({ isDurable }) => isDurable);
+    if (!isStored) return "ActiveMQ discards";
+    // Only the head of an oversized message is known.
+    if (!("isPersistent" in head)) return "ActiveMQ dead-letters, or if not persistent discards,";
+    return head.isPersistent ? "ActiveMQ dead-letters" : "ActiveMQ discards";
   }
 
   /**
@@ -126,7 +177,7 @@ export class Receiver {
   #deadLetter(head: MessageHead, key: string, { message }: Refusal): void {
     const { channel, connection, counters, warn } = this.#scope;
     counters.refusedCount += 1;
-    const outcome = head.isResponseRequired ? "ActiveMQ dead-letters" : "the gateway discards";
+    const outcome = this.#describeOutcome(head);
     warn(`${outcome} a message of ${key} that SpanMQ cannot accept: ${message}`);
     if (!head.isResponseRequired) return;
     const exception = {
@@ -142,4 +193,12 @@ export class Receiver {
     };
     channel.peer.waitFor(answer());
   }
+}
+
+/** The broker counts `expiration - timestamp` from the arrival, so that must be the time left. */
+function keepExpiration(options: Sent["options"]): Sent["options"] {
+  const fields = options[gatewayFields];
+  if (!fields?.expiration || fields.timestamp === undefined) return options;
+  const expiration = Math.max(1, fields.timestamp + fields.expiration - Date.now());
+  return { ...options, [gatewayFields]: { ...fields, expiration } };
 }

@@ -95,8 +95,9 @@ export class Replies {
   async #mirrorInSpanMq(replyTo: WireDestination): Promise<void> {
     const { connection, warn } = this.#scope;
     const [oldest] = this.#inSpanMq.keys();
-    // The other half is for the consumers of queues and topics.
-    if (oldest !== undefined && this.#inSpanMq.size >= connection.broker.limits.maxLinks / 2) {
+    // Half of the room that the consumers of queues and topics leave stays free for more of them.
+    const freeCount = connection.broker.limits.maxLinks - connection.receivers.size;
+    if (oldest !== undefined && this.#inSpanMq.size >= freeCount) {
       warn("it has too many temporary destinations, so the oldest get no replies: raise maxLinks");
       this.#deleteInSpanMq(oldest);
     }
@@ -106,7 +107,10 @@ export class Replies {
     if (connection.hasEnded()) return;
     this.#names.add(replyTo, address);
     const request = { destination: toDestination(address) };
-    this.#inSpanMq.set(address, new Forwarder(this.#scope, this.#sender, request));
+    this.#inSpanMq.set(
+      address,
+      new Forwarder({ scope: this.#scope, sender: this.#sender }, request),
+    );
   }
 
   #deleteInSpanMq(address: string): void {

@@ -11,10 +11,19 @@ import type { Connector } from "./connector.ts";
  */
 export const peerProperty = "SpanMQ_PeerMessageID";
 
+/** Marks a consumer that the gateway opens for the messages that no application takes. */
+export const fallbackPriority = -127;
+
 /** Consumers on one side want a queue or topic. It has the name that ActiveMQ uses. */
 export interface Demand {
   readonly destination: Destination;
   readonly isDurable: boolean;
+  /** Only for a queue. */
+  readonly selector?: string | undefined;
+  /** Only for a queue in SpanMQ. */
+  readonly isExclusive?: boolean;
+  /** The consumer polls: it has closed, and is expected back. */
+  readonly isAway?: true;
 }
 
 /** What the parts of one peer's link share. */

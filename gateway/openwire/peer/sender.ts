@@ -1,11 +1,13 @@
 import { toDestinationKey } from "../../../core/destination/destination.ts";
 import { isTemporary } from "../../../core/destination/temporary.ts";
+import { findRules } from "../../../core/destination/virtual.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { RecentMap } from "../../jms/consuming/recent-map.ts";
 import { type CommandOf, encodeCommand } from "../codec/commands.ts";
 import { toWireMessage } from "../session/messages.ts";
 import { overlaps, selectCarried } from "./connector.ts";
 import { type PeerScope, peerProperty } from "./scope.ts";
+import type { VirtualCopies } from "./virtual-copies.ts";
 
 /** Resolves with the reason if ActiveMQ refused the message. Stays pending if the link ends first. */
 type Answer = Promise<string | undefined>;
@@ -16,6 +18,7 @@ const commandIdOffset = 5;
 /** Sends SpanMQ's messages to ActiveMQ, and matches its answers to them. */
 export class Sender {
   readonly #scope: PeerScope;
+  readonly #copies: VirtualCopies;
   readonly #onReplyTo: (message: Message) => void;
   readonly #pending = new Map<number, (refusal: string | undefined) => void>();
   /** Several of the peer's subscriptions can each get a copy of one topic message. */
@@ -23,18 +26,19 @@ export class Sender {
   #sequence = 0;
 
   /** @param onReplyTo Called before a message with a reply address is written. */
-  constructor(scope: PeerScope, onReplyTo: (message: Message) => void) {
+  constructor(scope: PeerScope, copies: VirtualCopies, onReplyTo: (message: Message) => void) {
     this.#scope = scope;
+    this.#copies = copies;
     this.#onReplyTo = onReplyTo;
   }
 
   /**
    * Each send has new numbers, because ActiveMQ drops a message whose numbers it has seen.
    *
-   * @param isBacklog The message may come back to SpanMQ, so it gets no broker path. On a statically
-   * included queue, it would then come back without a consumer.
+   * @param isFallback The message may come back to SpanMQ, so it gets no broker path. It keeps the
+   * path if it would come back without a consumer, or as a virtual destination's copy.
    */
-  encode(message: Message, isBacklog: boolean): Buffer {
+  encode(message: Message, isFallback: boolean): Buffer {
     const { brokerId, connection, connector, destinations } = this.#scope;
     this.#sequence += 1;
     const connectionId = `ID:${connection.id}`;
@@ -48,7 +52,9 @@ export class Sender {
     );
     const { type: kind, name } = destinations.toWire(message.destination);
     const mayReturn =
-      isBacklog && !connector.staticallyIncluded.some((each) => overlaps(each, { kind, name }));
+      isFallback &&
+      !connector.staticallyIncluded.some((each) => overlaps(each, { kind, name })) &&
+      findRules(connection.broker.context.config, message.destination).length === 0;
     return encodeCommand({
       ...wire,
       commandId: this.#sequence | 0,
@@ -67,6 +73,7 @@ export class Sender {
       warn(`a wildcard attracts queue://${name}, which the connector does not carry`);
       return Promise.resolve("not carried");
     }
+    if (this.#copies.dropsOutgoing(message)) return Promise.resolve(undefined);
     if (kind === "queue") return this.#write(message, frame);
     const key = `${message.id} ${name}`;
     const earlier = this.#published.get(key);

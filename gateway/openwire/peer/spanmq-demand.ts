@@ -2,7 +2,7 @@ import { demandRootRow, demandRows } from "../../../core/broker/state/rows.ts";
 import type { DemandGroup, DemandRecord, DemandRoot } from "../../../core/demand/demand.ts";
 import { findChangedBuckets, parseOwnSelector } from "../../../core/demand/publish.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
-import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
+import { type Demand, fallbackPriority, type PeerScope, peerProperty } from "./scope.ts";
 
 /**
  * The consumers that the gateway's broker can reach, from the rows that its SpanMQ peers read.
@@ -46,11 +46,19 @@ export class SpanMqDemand {
             "to the same ActiveMQ network, topic messages are duplicated: remove one connector",
         );
     const { type: kind, name } = destinations.toWire(toDestination(key));
-    const durabilities = new Set(groups.filter(attracts).map(({ durable }) => Boolean(durable)));
-    return [...durabilities].map((isDurable) => ({
-      destination: { kind, name },
-      isDurable: isDurable && kind === "topic",
-    }));
+    const destination = { kind, name };
+    return groups
+      .filter(attracts)
+      .flatMap(({ durable, exclusiveSince, selectors = [undefined] }): Demand[] => {
+        if (kind !== "queue") return [{ destination, isDurable: !!durable && kind === "topic" }];
+        const isExclusive = exclusiveSince !== undefined;
+        return selectors.map((selector) => ({
+          destination,
+          isDurable: false,
+          selector,
+          isExclusive,
+        }));
+      });
   }
 }
 
@@ -60,6 +68,8 @@ function attracts(group: DemandGroup): boolean {
   return !isVirtual && group.withdrawal !== "paused" && !isForPeer(group);
 }
 
+/** A group's id keeps the priority and selector that its consumers have at their own broker. */
 function isForPeer({ group }: DemandGroup): boolean {
-  return parseOwnSelector(group)?.startsWith(`${peerProperty} `) ?? false;
+  if (group.includes(`priority ${fallbackPriority}`)) return true;
+  return parseOwnSelector(group)?.replace(/^\(+/, "").startsWith(`${peerProperty} `) ?? false;
 }

@@ -12,8 +12,6 @@ import type { SessionScope } from "./scope.ts";
 /** The Java client adds this to each message's size in a producer's window. */
 const messageOverheadBytes = 1_024;
 
-export { canDeduplicate };
-
 /** A `failover:` client repeats only the sends that wait for an answer. */
 const inDoubtError = new Refusal(
   "unavailable",

@@ -1,15 +1,22 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import type { SpanMqGateway } from "../../../gateway/index.ts";
-import { createTexts, expectOnce, type PeerNetwork, startPeerNetwork, wait } from "./peer.ts";
+import {
+  createTexts,
+  expectOnce,
+  type PeerNetwork,
+  type PeerNetworkOptions,
+  startPeerNetwork,
+  wait,
+} from "./peer.ts";
 
-type Setup = Awaited<ReturnType<typeof startConnected>>;
-type Cases = Record<string, (setup: Setup) => Promise<void>>;
+export type Setup = Awaited<ReturnType<typeof startConnected>>;
+export type Cases = Record<string, (setup: Setup) => Promise<void>>;
 
 /** Runs the cases at the same time, on one ActiveMQ broker and one network. */
-export function testCases(version: 5 | 6, cases: Cases): void {
+export function testCases(version: 5 | 6, cases: Cases, options?: PeerNetworkOptions): void {
   let setup: Setup;
   beforeAll(async () => {
-    setup = await startConnected(version);
+    setup = await startConnected(version, options);
   });
   afterAll(() => setup?.stop());
   for (const [title, run] of Object.entries(cases))
@@ -17,8 +24,8 @@ export function testCases(version: 5 | 6, cases: Cases): void {
 }
 
 /** The connector `main` carries everything but `solo.>`, for which a case adds its own connector. */
-async function startConnected(version: 5 | 6) {
-  const setup = await startPeerNetwork(version);
+async function startConnected(version: 5 | 6, options?: PeerNetworkOptions) {
+  const setup = await startPeerNetwork(version, options);
   const gateway = await setup.startGateway({ fifo: ["queue://ledger"] });
   const excluded = ["queue://solo.>", "topic://solo.>"];
   await setup.dc1.connect("main", gateway.openwireUrl ?? "", { excluded });
@@ -93,6 +100,9 @@ export const sampleCases: Cases = {
     await expectOnce(() => texts, ["before", "after"]);
     await dc1.waitFor("queue://sizes", { messages: 0 });
     expect(readCounters(gateway).refusedCount).toBe(1);
+    expect(setup.problems).toContainEqual(
+      expect.stringContaining("ActiveMQ dead-letters a message of queue://sizes"),
+    );
     const deadLetters = await dc1.consume("dead", "queue://ActiveMQ.DLQ");
     await vi.waitUntil(async () => (await deadLetters.read()).includes("x".repeat(100)), wait);
     const causes = (await deadLetters.readMessages()).map(
@@ -289,7 +299,7 @@ export const otherCases: Cases = {
   },
 };
 
-function readCounters(gateway: SpanMqGateway, connector = "main") {
+export function readCounters(gateway: SpanMqGateway, connector = "main") {
   return gateway.getStatus().peers?.[`dc1/${connector}`] ?? expect.unreachable("no such peer");
 }
 
