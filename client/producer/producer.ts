@@ -4,14 +4,11 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { isNotFoundError } from "../../aws/errors.ts";
 import { countWireBytes, toQueueFields, toTopicFields } from "../../aws/transport/codec.ts";
 import { topicEncoding } from "../../core/broker/header-encoding.ts";
-import { viewRows } from "../../core/broker/state/rows.ts";
-import { canAutoCreate, isDeclaredOrCreatable } from "../../core/config/auto-create.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { withTopicGroup } from "../../core/config/deployment/fair-topics.ts";
 import { hasStandbys } from "../../core/config/standby.ts";
-import { includesTopic, isComposite, splitComposite } from "../../core/destination/composite.ts";
+import { includesTopic, isComposite } from "../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
-import { isFifo } from "../../core/destination/fifo.ts";
 import { isTemporary } from "../../core/destination/temporary.ts";
 import {
   encodeDirect,
@@ -26,7 +23,6 @@ import { toPublication } from "../../core/message/formats/publication.ts";
 import type { WireMessage } from "../../core/message/message.ts";
 import { isScheduled } from "../../core/message/schedule.ts";
 import type { AcceptedMessage } from "../../core/standby/client/copies.ts";
-import { waitUntil } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { copyBody } from "../large/snapshot.ts";
@@ -48,6 +44,7 @@ import {
 import { createPropertyChecker } from "../warnings/broker-properties.ts";
 import { createTypoChecker } from "../warnings/mistyped-destinations.ts";
 import { applyDeduplicationId, createIngressRule } from "./deduplication.ts";
+import { checkDeclared, createTopic } from "./destinations.ts";
 import { createConfigWaiter } from "./fresh-config.ts";
 import { createOffloader } from "./offload.ts";
 import { applySchedule, createIgnoredDelayReporter } from "./schedule.ts";
@@ -64,7 +61,6 @@ const maxMessageBytes = {
   "a scheduled queue message": (1_024 - 16) * 1_024,
   "a topic": (248 - 8) * 1_024,
 };
-const topicCreationTimeoutMs = 60_000;
 
 interface Encoded {
   readonly wire: WireMessage;
@@ -282,48 +278,6 @@ export function createProducer(context: ConnectionContext): Producer {
   }
 
   return { send: withFreshConfig(send), publish: withFreshConfig(publish) };
-}
-
-/** The broker creates no FIFO destination on first use. */
-export function checkDeclared(config: BrokerConfig, destination: Destination): void {
-  const undeclared = splitComposite(destination).find(
-    (part) => isFifo(part) && !isDeclaredOrCreatable(config, part),
-  );
-  if (undeclared) throw undeclaredError(config.broker, undeclared);
-}
-
-/** Asks the broker to create a topic, and waits until its subscriptions are in effect. */
-async function createTopic(
-  { config, events, stateStore }: ConnectionContext,
-  topic: Destination,
-): Promise<void> {
-  if (isFifo(topic) || !canAutoCreate(config, topic)) throw undeclaredError(config.broker, topic);
-  const key = toDestinationKey(topic);
-  await events.send([{ to: config.broker, event: { event: "create", destination: key } }]);
-  await waitUntil(async (elapsedMs) => {
-    // The view appears once the broker has created the topic. `readyAt` is when the topic's
-    // subscriptions take effect.
-    const view = await viewRows(stateStore).read(key);
-    if (view && view.value.readyAt <= Date.now()) return true;
-    if (elapsedMs < topicCreationTimeoutMs) return false;
-    throw new SpanMqError(
-      `broker ${config.broker} did not create ${key} within a minute: ` +
-        "check its control function's log",
-      {
-        code: "TIMEOUT",
-      },
-    );
-  });
-}
-
-export function undeclaredError(broker: string, destination: Destination): SpanMqError {
-  const declare = `declare it in "${destination.kind}s"`;
-  const remedy = isFifo(destination)
-    ? `FIFO destinations are not created on first use, so ${declare}`
-    : `${declare}, or add it to autoCreateDestinations`;
-  return new SpanMqError(`broker ${broker} has no ${toDestinationKey(destination)}: ${remedy}`, {
-    code: "DESTINATION_NOT_FOUND",
-  });
 }
 
 function encodeForIngress(message: ProducerMessage): Encoded {

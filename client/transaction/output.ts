@@ -17,7 +17,8 @@ import {
   toProducerMessage,
 } from "../message/outgoing.ts";
 import { applyDeduplicationId } from "../producer/deduplication.ts";
-import { checkDeclared, checkSize } from "../producer/producer.ts";
+import { checkDeclared } from "../producer/destinations.ts";
+import { checkSize } from "../producer/producer.ts";
 import { applySchedule } from "../producer/schedule.ts";
 import type { TransactionHost } from "./host.ts";
 import type { Output } from "./store.ts";

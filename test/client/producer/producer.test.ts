@@ -205,6 +205,16 @@ test("requests a new topic once for a burst of publishes", async () => {
   expect(broker.sent).toHaveLength(50);
 });
 
+test("requests a new topic again if the broker has lost the request", async () => {
+  const exists = () => broker.events.length > 1;
+  const read = async () => (exists() ? { value: { readyAt: 0 } } : undefined);
+  Object.assign(broker.context.stateStore, { read });
+  broker.beforeCall = (action) =>
+    action === "Publish" && !exists() && Promise.reject(createSqsError("NotFoundException"));
+  await Promise.all([broker.connection.publish("new", "a"), advance(20_000)]);
+  expect([broker.events.length, broker.sentBodies]).toEqual([2, ["a"]]);
+});
+
 test("follows a broker's switch to base64 headers, despite a failed read", async () => {
   const broker = new FakeBroker();
   const upgraded = broker.brokerRecord;
