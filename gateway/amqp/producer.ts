@@ -76,10 +76,15 @@ export function serveProducer(
     }
   }
 
-  if (target) connection.checkProducer(target);
+  function open(): void {
+    link.accept();
+    link.grantCredit(creditWindow);
+  }
+
+  const creation = target && connection.openProducer(target);
   link.onTransfer((transfer) => void handle(transfer));
   link.announceSizeLimit(getSizeLimit(broker));
-  link.accept();
-  link.grantCredit(creditWindow);
+  if (creation !== undefined) return { opened: creation.then(open), end() {} };
+  open();
   return { end() {} };
 }

@@ -9,6 +9,7 @@ import type { Prefetchers } from "./consuming/prefetchers.ts";
 import type { SampleScheduler } from "./consuming/sample-scheduler.ts";
 import type { AddressMap } from "./destinations/address-map.ts";
 import type { NameChecker } from "./destinations/name-warnings.ts";
+import type { NewQueues } from "./destinations/new-queues.ts";
 import type { BatchGate } from "./sending/batch-gate.ts";
 import type { RecentSends } from "./sending/recent-sends.ts";
 import type { TopicNames } from "./sending/topic-names.ts";
@@ -24,6 +25,7 @@ export interface Broker {
   readonly checkSchedule: ReturnType<typeof createScheduleChecker>;
   /** Reports a destination that cannot obey `_AMQ_DUPL_ID`. */
   readonly warnOfRepeats: (destination: Destination) => void;
+  readonly newQueues: NewQueues;
   readonly prefetchers: Prefetchers;
   readonly temporaries: Temporaries;
   readonly deliveryCounts: DeliveryCounts;

@@ -105,6 +105,12 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     checkDestination(this, destination);
   }
 
+  /** Like `checkProducer`. The result, if any, resolves when a new queue exists, and never rejects. */
+  openProducer(destination: Destination): Promise<unknown> | undefined {
+    this.checkProducer(destination);
+    return this.broker.newQueues.prepare(destination);
+  }
+
   /** See {@link sendMessage}. */
   send(
     encodedBytes: number,

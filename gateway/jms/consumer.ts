@@ -192,6 +192,8 @@ export class Consumer implements Receiver, Reader {
       connection.broker.prefetchers.warnings.noteRetroactive(this.destination);
     const guardedKey = connection.rights.isRestricted ? subscription?.key : undefined;
     if (guardedKey) await checkSubscriptionRights(connection, guardedKey);
+    const creation = connection.broker.newQueues.prepare(request.destination);
+    if (creation !== undefined) await creation;
     if (!this.#isOpening()) return;
     const { prefetcher, opened } = this.#openPrefetcher(request);
     this.#prefetcher = prefetcher;

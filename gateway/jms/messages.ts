@@ -6,8 +6,8 @@ import { type GatewaySendOptions, gatewayFields } from "../../client/internal.ts
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { BridgeMessage, BridgeValue } from "../../core/jms-bridge/runner/message.ts";
 import type { Message } from "../../core/message/message.ts";
-import type { Outgoing } from "./outbox.ts";
 import { pickJmsOptions } from "./sending/jms-options.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
 /** The conversion needs a destination, but the producer decides the real one. */
 const anyDestination: Destination = { kind: "queue", name: "" };

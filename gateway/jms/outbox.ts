@@ -6,26 +6,18 @@ import {
   gatewayFields,
   isFifoDestination,
 } from "../../client/internal.ts";
-import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { isScheduleProperty } from "../../core/message/schedule-properties.ts";
 import { isRefusal, Refusal } from "../errors.ts";
 import type { Broker } from "./broker.ts";
 import { estimatePendingMemory } from "./memory.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
 /** A connection gets no more room to send while this much memory waits for AWS. */
 const maxPendingBytes = 32 * 1_024 * 1_024;
 /** The room that its sessions already have can be far more, so reading stops at this much. */
 const maxReadBytes = 2 * maxPendingBytes;
-
-/** A message that a client has sent, converted for the client library. */
-export interface Outgoing {
-  readonly destination: Destination;
-  readonly body: string | Uint8Array;
-  readonly options: GatewaySendOptions;
-  /** See `estimateSendMemory`. */
-  readonly memoryBytes: number;
-}
 
 export type SendResult =
   | { readonly status: "accepted" }
@@ -84,20 +76,36 @@ export class Outbox {
    * @param isLate The connection has ended, perhaps for a failure that the message must not overtake.
    */
   async send(message: Outgoing, isLate = false): Promise<SendResult> {
+    if (this.#handOver(message)) return accepted;
     const isFifo = isFifoDestination(message.destination);
     if (isFifo && isLate && this.#hasFailedGroup) return skipped;
     const bytes = estimatePendingMemory(message.memoryBytes);
     this.#pendingCount += 1;
     this.#pendingBytes += bytes;
     this.#broker.budgets.sends.take(bytes);
-    const result = await (isFifo
-      ? this.#sendInOrder(message)
-      : this.#broker.batchGate.run(() => this.#sendNow(message)));
+    const result = await (isFifo ? this.#sendInOrder(message) : this.#sendInBatch(message));
     this.#pendingCount -= 1;
     this.#pendingBytes -= bytes;
     this.#broker.budgets.sends.release(bytes);
     this.#onRoom();
     return result;
+  }
+
+  #handOver(message: Outgoing): boolean {
+    const { temporaries, counters } = this.#broker;
+    if (!temporaries.has(message.destination) || hasSchedule(message.options)) return false;
+    const isTopic = message.destination.kind === "temp-topic";
+    const options = isTopic ? withPublisher(message.options, this.#connectionId) : message.options;
+    if (!temporaries.handOver({ ...message, options })) return false;
+    counters.sentCount += 1;
+    return true;
+  }
+
+  async #sendInBatch(message: Outgoing): Promise<SendResult> {
+    const { newQueues, batchGate } = this.#broker;
+    const creation = newQueues.prepare(message.destination);
+    if (creation !== undefined) await creation;
+    return batchGate.run(() => this.#sendNow(message));
   }
 
   /** After a failure, the messages that wait behind it fail too, so that they do not overtake it. */
@@ -129,7 +137,7 @@ export class Outbox {
       }
       counters.sentCount += 1;
       recentSends.add(key);
-      return { status: "accepted" };
+      return accepted;
     } catch (error) {
       if (isCertain(error)) return { status: "rejected", error };
       if (!this.#hasDoubt) this.#drop(inDoubtError(key, error));
@@ -138,6 +146,8 @@ export class Outbox {
     }
   }
 }
+
+const accepted: SendResult = { status: "accepted" };
 
 const skipped: SendResult = {
   status: "rejected",

@@ -5,9 +5,9 @@ import { Refusal } from "../errors.ts";
 import type { Broker } from "./broker.ts";
 import { checkExists } from "./destinations/addresses.ts";
 import { estimateSendMemory } from "./memory.ts";
-import type { Outgoing } from "./outbox.ts";
 import type { ConnectionScope } from "./scope.ts";
 import { canDeduplicate, readDuplicateId } from "./sending/duplicate-ids.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
 /** The limit of SQS. The client library applies the exact one, after the costly conversion. */
 const maxInlineBytes = 1_024 * 1_024;

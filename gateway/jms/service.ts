@@ -21,6 +21,7 @@ import { Prefetchers } from "./consuming/prefetchers.ts";
 import { createSampleScheduler } from "./consuming/sample-scheduler.ts";
 import { checkExists, createAddressMap, resolveAddress } from "./destinations/addresses.ts";
 import { createNameChecker, withOrderWarning } from "./destinations/name-warnings.ts";
+import { NewQueues } from "./destinations/new-queues.ts";
 import { BatchGate } from "./sending/batch-gate.ts";
 import { createRepeatWarning } from "./sending/duplicate-ids.ts";
 import { RecentSends } from "./sending/recent-sends.ts";
@@ -87,6 +88,7 @@ export function createService(
     checkName: warnsAboutOrder ? withOrderWarning(checkName, context) : checkName,
     checkSchedule: createScheduleChecker(context.onProblem),
     warnOfRepeats: createRepeatWarning(context),
+    newQueues: new NewQueues(context),
     prefetchers,
     temporaries,
     deliveryCounts,
@@ -126,7 +128,7 @@ export function createService(
     async close() {
       clearInterval(watchTimer);
       await Promise.all([...connections].map(({ finished }) => finished));
-      temporaries.deleteOrphans();
+      await temporaries.close();
       await prefetchers.close();
       await client.close();
     },

@@ -1,13 +1,19 @@
 import type { Connection, TemporaryDestination } from "../../client/index.ts";
 import type { ConnectionContext } from "../../client/internal.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
-import { getTemporaryOwner, type TemporaryKind } from "../../core/destination/temporary.ts";
+import {
+  getTemporaryOwner,
+  isTemporary,
+  type TemporaryKind,
+} from "../../core/destination/temporary.ts";
 import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
 import type { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { Prefetcher } from "./consuming/prefetcher.ts";
+import { HandOver, type Recipient } from "./sending/hand-over.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
-/** The messages that wait in the gateway for one temporary queue or subscriber. */
+/** The messages from AWS that wait in the gateway for one temporary queue or subscriber. */
 const maxHeldMessages = 1_000;
 
 /** The connection that created or adopted a temporary destination. */
@@ -21,8 +27,8 @@ interface Temporary {
   /** Runs while the destination waits for its client to reconnect. */
   orphanTimer?: NodeJS.Timeout | undefined;
   readonly destination: TemporaryDestination;
-  /** A queue has one prefetcher for its whole life. A topic has one for each subscriber. */
-  readonly prefetchers: Set<Prefetcher>;
+  /** A queue has one for its whole life. A topic has one for each subscriber. */
+  readonly recipients: Map<Recipient, AbortController>;
 }
 
 /**
@@ -34,7 +40,9 @@ export class Temporaries {
   readonly #client: Connection;
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
+  readonly #handOver: HandOver;
   readonly #byName = new Map<string, Temporary>();
+  #subscriberCount = 0;
 
   constructor(
     context: ConnectionContext,
@@ -46,6 +54,7 @@ export class Temporaries {
     this.#client = client;
     this.#counts = counts;
     this.#budget = budget;
+    this.#handOver = new HandOver(context, budget);
   }
 
   /** Returns the new destination's name. */
@@ -54,7 +63,7 @@ export class Temporaries {
     const destination = await (isQueue
       ? this.#client.createTemporaryQueue()
       : this.#client.createTemporaryTopic());
-    const temporary = { owner, destination, prefetchers: new Set<Prefetcher>() };
+    const temporary = { owner, destination, recipients: new Map() };
     this.#byName.set(destination.name, temporary);
     if (isQueue) this.#startPrefetcher(temporary, "consume");
     return destination.name;
@@ -65,7 +74,10 @@ export class Temporaries {
     if (!temporary) return;
     this.#byName.delete(name);
     clearTimeout(temporary.orphanTimer);
-    for (const prefetcher of temporary.prefetchers) prefetcher.stop(deletedError(name));
+    for (const [{ prefetcher }, stopping] of temporary.recipients) {
+      prefetcher.stop(deletedError(name));
+      stopping.abort();
+    }
     temporary.destination.delete().catch(this.#context.onProblem);
   }
 
@@ -85,15 +97,35 @@ export class Temporaries {
     return true;
   }
 
-  deleteOrphans(): void {
+  /** Call it when every connection has ended. */
+  async close(): Promise<void> {
     for (const [name, { orphanTimer }] of this.#byName) if (orphanTimer) this.delete(name);
+    await this.#handOver.drain();
+  }
+
+  has(destination: Destination): boolean {
+    return isTemporary(destination) && this.#byName.has(toDestinationKey(destination));
+  }
+
+  /** Delivers a message without AWS, if its destination is here and has room. */
+  handOver(message: Outgoing): boolean {
+    const temporary = this.#byName.get(toDestinationKey(message.destination));
+    return (
+      temporary !== undefined && this.#handOver.offer(message, [...temporary.recipients.keys()])
+    );
+  }
+
+  /** Counts the messages that wait in the gateway for a temporary queue. */
+  countHeld(name: string): number {
+    const [recipient] = this.#byName.get(name)?.recipients.keys() ?? [];
+    return recipient?.prefetcher.listHeld().length ?? 0;
   }
 
   /** Returns the prefetcher for a new consumer. Its owner must have been checked. */
   openPrefetcher(destination: Destination): Prefetcher {
     const temporary = this.#find(destination);
-    const [queuePrefetcher] = destination.kind === "temp-queue" ? temporary.prefetchers : [];
-    return queuePrefetcher ?? this.#startPrefetcher(temporary, "subscribe");
+    const [queue] = destination.kind === "temp-queue" ? temporary.recipients.keys() : [];
+    return queue?.prefetcher ?? this.#startPrefetcher(temporary, "subscribe");
   }
 
   isOwner(destination: Destination, connection: string): boolean {
@@ -122,22 +154,24 @@ export class Temporaries {
   }
 
   #startPrefetcher(
-    { destination, prefetchers }: Temporary,
+    { destination, recipients }: Temporary,
     method: "consume" | "subscribe",
   ): Prefetcher {
     const stopping = new AbortController();
     const prefetcher = new Prefetcher(this.#counts, this.#budget, {
       isTopic: method === "subscribe",
       isTemporary: true,
+      subscription: method === "subscribe" ? String(++this.#subscriberCount) : "",
       onUnused() {
         if (method === "consume") return;
-        prefetchers.delete(prefetcher);
+        recipients.delete(recipient);
         prefetcher.stop();
         stopping.abort();
       },
     });
-    prefetchers.add(prefetcher);
     const { signal } = stopping;
+    const recipient = { prefetcher, ended: signal };
+    recipients.set(recipient, stopping);
     const options = { concurrency: maxHeldMessages, signal };
     this.#client[method](destination.name, prefetcher.handle, options).catch((error) =>
       prefetcher.stop(error),

@@ -4,7 +4,8 @@ import { describeFailure } from "../../core/error-text.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
 import type { Broker } from "./broker.ts";
 import type { HeldMessage, Outcome } from "./consuming/held-message.ts";
-import type { Outbox, Outgoing } from "./outbox.ts";
+import type { Outbox, SendResult } from "./outbox.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
 interface Transaction {
   readonly owner: object | undefined;
@@ -131,7 +132,7 @@ export class Transactions {
     if (outputs.length > 1)
       for (const { destination, body, options } of outputs)
         checkMessage(this.#broker.context, destination, body, options);
-    const results = await Promise.all(outputs.map((message) => this.#outbox.send(message)));
+    const results = await this.#sendAll(outputs);
     if (results.some(({ status }) => status === "in-doubt")) return false;
     const errors = results.flatMap((result) =>
       result.status === "accepted" ? [] : [result.error],
@@ -139,12 +140,25 @@ export class Transactions {
     if (errors.length === 0) return true;
     this.#broker.counters.rejectedCount += errors.length;
     const [cause] = errors;
-    if (errors.length === outputs.length) throw cause;
+    if (errors.length === results.length) throw cause;
     const text =
-      `a commit sent only ${outputs.length - errors.length} of its ${outputs.length} messages, ` +
+      `a commit sent only ${results.length - errors.length} of its ${outputs.length} messages, ` +
       `so the gateway closed the connection: ${describeFailure(cause)}`;
     this.#drop(new SpanMqError(text, { code: "SEND_IN_DOUBT", cause }));
     return false;
+  }
+
+  /** Replies inside the gateway go last, so that a refusal by AWS can still roll them back. */
+  async #sendAll(outputs: readonly Outgoing[]): Promise<SendResult[]> {
+    const isLocal = ({ destination }: Outgoing): boolean =>
+      this.#broker.temporaries.has(destination);
+    const send = (messages: Outgoing[]): Promise<SendResult[]> =>
+      Promise.all(messages.map((message) => this.#outbox.send(message)));
+    const [local, remote] = [outputs.filter(isLocal), outputs.filter((each) => !isLocal(each))];
+    if (remote.length === 0) return send(local);
+    const results = await send(remote);
+    if (results.some(({ status }) => status !== "accepted")) return results;
+    return [...results, ...(await send(local))];
   }
 
   async #settleInputs({ inputs }: Transaction): Promise<boolean> {

@@ -72,6 +72,10 @@ export class Destinations {
     const consumed = new Set(this.#connection.listConsumed().map(toDestinationKey));
     for (const [name, address] of this.#addressByName) {
       if (consumed.has(address)) continue;
+      const { temporaries, context } = this.#connection.broker;
+      const unreadCount = temporaries.countHeld(address);
+      const text = `deleted ${name} with ${unreadCount} unread messages, because its connection has too many temporary destinations (maxLinks)`;
+      if (unreadCount > 0) context.onProblem(new Error(text));
       this.#connection.deleteTemporary(address);
       this.#addressByName.delete(name);
       this.#nameByAddress.delete(address);

@@ -53,9 +53,13 @@ export class Session {
     if (!handler)
       throw new Violation("malformed", `a connected client cannot send ${frame.command}`);
     const run = (): void => this.#run(frame, handler);
+    const fail = (error: unknown): void => {
+      if (frame.command === "SEND") connection.droppedSends.add(error);
+      connection.close(toRefusal(error));
+    };
     const waits = this.#listPrerequisites(frame);
     if (waits.length === 0) run();
-    else peer.waitFor(Promise.all(waits).then(run, (error) => connection.close(toRefusal(error))));
+    else peer.waitFor(Promise.all(waits).then(run, fail));
   }
 
   end(ending: Ending): void {

@@ -9,8 +9,9 @@ import {
   TaskSet,
 } from "../../../client/internal.ts";
 import { describeFailure } from "../../../core/error-text.ts";
-import type { Message, TransportRecord } from "../../../core/message/message.ts";
+import type { Message } from "../../../core/message/message.ts";
 import type { Budget } from "../../budget.ts";
+import { estimateMessageMemory } from "../memory.ts";
 import { Overflow } from "./overflow.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 
@@ -152,7 +153,7 @@ export class Backlog {
     const { spec, record } = this.overflow.shift();
     const message = decodeRecord(context, { name: spec.destination }, record);
     if (!message) throw new Error(`message ${record.id} is damaged`);
-    const bytes = estimateBytes(record);
+    const bytes = estimateBytes({ record, message });
     budget.take(bytes);
     this.#deliver({ context, spec, record, message }, bytes)
       .finally(() => budget.release(bytes))
@@ -160,6 +161,10 @@ export class Backlog {
   }
 }
 
-export function estimateBytes({ body, attributes }: TransportRecord): number {
-  return Object.values(attributes).reduce((sum, { value }) => sum + value.length, body.length);
+/** A backlog keeps the record too, whose body is a second copy unless it is text. */
+export function estimateBytes({ record, message }: Pick<Delivery, "record" | "message">): number {
+  const bodyBytes = message.body.type === "text" ? 0 : record.body.length;
+  const attributes = Object.values(record.attributes);
+  const recordBytes = attributes.reduce((sum, { value }) => sum + value.length, bodyBytes);
+  return recordBytes + estimateMessageMemory(message);
 }

@@ -155,7 +155,7 @@ export class Feed implements Relay {
 
   async #addToBacklogs(delivery: Delivery, takers: readonly Subscriber[]): Promise<void> {
     const { backlogs } = this.#resources;
-    const bytes = estimateBytes(delivery.record);
+    const bytes = estimateBytes(delivery);
     this.#lastMessageBytes = bytes;
     backlogs.take(bytes);
     const additions = takers.map(({ backlog }) => backlog.add(delivery, bytes));

@@ -13,6 +13,7 @@ import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
 import { Gatherer } from "../../gatherer.ts";
+import { estimateMessageMemory } from "../memory.ts";
 import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";
@@ -96,6 +97,10 @@ export class Prefetcher implements FlowControl {
     return this.#unsettled.size > 0;
   }
 
+  get isFull(): boolean {
+    return !this.#hasRoom({ count: this.#heldCount, bytes: this.#heldBytes });
+  }
+
   add(reader: Reader): void {
     this.#readers.set(reader, this.#competitors.add(reader));
     this.#observer?.onReaderAdded();
@@ -148,17 +153,14 @@ export class Prefetcher implements FlowControl {
 
   /** The client library's handler. */
   readonly handle = async (received: SpanMqMessage): Promise<Verdict> => {
-    if (
-      this.#options.isTemporary &&
-      !this.#hasRoom({ count: this.#heldCount, bytes: this.#heldBytes })
-    )
-      return { later: 1_000 };
+    if (this.#options.isTemporary && this.isFull) return { later: 1_000 };
     const { promise, resolve } = withResolvers<Verdict>();
+    const entry = this.#createEntry(received, resolve);
     this.#heldCount += 1;
-    this.#heldBytes += received.bytes.length;
-    this.#budget.take(received.bytes.length);
+    this.#heldBytes += entry.bytes;
+    this.#budget.take(entry.bytes);
     this.silence.noteMessage();
-    this.#offer(this.#createEntry(received, resolve));
+    this.#offer(entry);
     const verdict = await promise;
     if (verdict instanceof Error) throw verdict;
     return verdict;
@@ -206,6 +208,7 @@ export class Prefetcher implements FlowControl {
     const entry: Entry = {
       received,
       message: getDecodedMessage(received),
+      bytes: estimateMessageMemory(getDecodedMessage(received)),
       ...this.#counts.take(this.#options.subscription ?? "", received),
       sequence: this.#receivedCount++,
       waitingSince: 0,
@@ -214,8 +217,8 @@ export class Prefetcher implements FlowControl {
       acceptSoon: () => this.#acceptSoon(entry),
       finish: (verdict) => {
         this.#heldCount -= 1;
-        this.#heldBytes -= received.bytes.length;
-        this.#budget.release(received.bytes.length);
+        this.#heldBytes -= entry.bytes;
+        this.#budget.release(entry.bytes);
         resolve(verdict);
       },
     };
@@ -271,7 +274,7 @@ export class Prefetcher implements FlowControl {
     entry.holder = taker;
     this.#unsettled.add(entry);
     taker.count += 1;
-    taker.bytes += entry.received.bytes.length;
+    taker.bytes += entry.bytes;
     taker.reader.deliver(entry);
   }
 
@@ -301,7 +304,7 @@ export class Prefetcher implements FlowControl {
     this.#unsettled.delete(entry);
     this.#options.stalls?.delete(entry);
     holder.count -= 1;
-    holder.bytes -= entry.received.bytes.length;
+    holder.bytes -= entry.bytes;
   }
 
   #acceptSoon(entry: Entry): void {
@@ -315,6 +318,11 @@ export class Prefetcher implements FlowControl {
   #fail(entry: Entry): void {
     const { subscription = "", policies } = this.#options;
     const next = { deliveryCount: entry.deliveryCount + 1, isGuess: false };
+    // The first redelivery has no delay, so a temporary destination can keep its order.
+    if (this.#options.isTemporary && entry.deliveryCount === 1) {
+      this.#offer(Object.assign(entry, next));
+      return;
+    }
     this.#counts.remember(subscription, entry.received, next);
     entry.finish(toFailureVerdict(entry, policies));
   }
@@ -366,7 +374,7 @@ export class Prefetcher implements FlowControl {
   }
 
   #measureWaiting(): Holding {
-    const bytes = this.#waiting.reduce((sum, { received }) => sum + received.bytes.length, 0);
+    const bytes = this.#waiting.reduce((sum, entry) => sum + entry.bytes, 0);
     return { count: this.#waiting.length, bytes };
   }
 

@@ -11,6 +11,8 @@ export type Verdict = undefined | { readonly later: number } | Error;
 export interface Entry extends HeldMessage {
   readonly received: SpanMqMessage;
   readonly sequence: number;
+  /** Its estimated memory. */
+  readonly bytes: number;
   /** See `DeliveryCount`. */
   isGuess: boolean;
   waitingSince: number;

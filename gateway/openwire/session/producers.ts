@@ -39,14 +39,20 @@ export class Producers {
     this.#convert = convert ?? ((message) => this.#decode(message));
   }
 
-  add({ producerId: id, destination, windowSize }: CommandOf<"ProducerInfo">): void {
+  /** The result, if any, resolves when the producer's new queue exists. */
+  add({
+    producerId: id,
+    destination,
+    windowSize,
+  }: CommandOf<"ProducerInfo">): Promise<unknown> | undefined {
     const { connection, destinations } = this.#session;
     const { maxLinks } = connection.broker.limits;
     if (this.#producers.size >= maxLinks)
       throw limitExceeded(`a connection can have ${maxLinks} producers (maxLinks)`);
-    if (destination) connection.checkProducer(destinations.resolve(destination));
+    const creation = destination && connection.openProducer(destinations.resolve(destination));
     destinations.announceForProducer(destination);
     this.#producers.set(toMemberKey(id), { id, hasWindow: windowSize > 0 });
+    return creation;
   }
 
   remove(id: ObjectId): void {

@@ -115,6 +115,12 @@ export class Session implements SessionScope {
       case "BlobMessage":
         this.producers.send(command, frameBytes);
         break;
+      case "ProducerInfo":
+        this.#answerAfter(
+          command,
+          Promise.resolve(this.producers.add(command)).then(() => true),
+        );
+        break;
       case "ConsumerInfo":
         this.#consumers.add(this.#translate(command));
         break;
@@ -141,9 +147,6 @@ export class Session implements SessionScope {
     switch (command.type) {
       case "SessionInfo":
         this.#addJmsSession(command.sessionId.value);
-        break;
-      case "ProducerInfo":
-        this.producers.add(command);
         break;
       case "MessageAck":
         this.endRestore();

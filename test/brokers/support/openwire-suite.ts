@@ -33,7 +33,7 @@ export function testOpenWireClient(version: 5 | 6): void {
       version === 6 ? startActiveMq() : undefined,
       startScenarioRunner(version),
     ]);
-    gateway = await startOpenWireGateway(network);
+    gateway = await startOpenWireGateway(network, { limits: { handshakeTimeoutMs: 10_000 } });
     const users = [login, { username: "reader", password: login.password, consume: [">"] }];
     secured = await startOpenWireGateway(network, { users, tls: readServerIdentity() });
   });

@@ -76,7 +76,8 @@ test("a browser's sample has a limited size", async () => {
   broker.enqueue(bodies(60, 1_000_000));
   const browser = await client.createConsumer(browse);
   await browser.drain();
-  expect(browser.received).toHaveLength(34);
+  // The fake uses each body as its message's id too, so a message has 2 MB.
+  expect(browser.received).toHaveLength(17);
 });
 
 test("a browser is refused while the budget is spent, and frees it when it closes", async () => {

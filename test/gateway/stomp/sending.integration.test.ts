@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { createStompProtocol } from "../../../gateway/stomp/protocol.ts";
 import { numbered } from "../../client/fake-broker.ts";
 import { connectStomp } from "../../support/stomp-client.ts";
+import { soon } from "../jms/fake-gateway.ts";
 import { startOpenWire } from "../openwire/start.ts";
 
 async function start(...settings: Parameters<typeof startOpenWire>) {
@@ -34,4 +35,12 @@ test("at maxLinks, the oldest temporary queue without a subscriber makes room", 
       .at(-1),
   );
   expect(numbers).toEqual(["1", "5", "6", "7"]);
+});
+
+test("a send whose temporary queue cannot be created is logged and counted", async () => {
+  const { client, counters, listProblems } = await start({ limits: { maxLinks: 1 } });
+  await client.request("SUBSCRIBE", { id: "kept", destination: "/temp-queue/kept" });
+  client.write("SEND", { destination: "/queue/orders", "reply-to": "/temp-queue/next" });
+  await soon(listProblems).toEqual([expect.stringMatching(/^dropped 1 send .*maxLinks/)]);
+  expect(counters.droppedCount).toBe(1);
 });
