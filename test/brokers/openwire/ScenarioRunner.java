@@ -14,6 +14,7 @@ public class ScenarioRunner {
       DeliveryScenarios.class,
       DestinationScenarios.class,
       ConnectionScenarios.class,
+      SendingScenarios.class,
       IdentityScenarios.class));
 
   /** The setting "extraGroup" names a further class of scenarios. */

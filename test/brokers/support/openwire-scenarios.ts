@@ -31,6 +31,9 @@ export const sameResults: Record<string, unknown[]> = {
   browser: ["a", "b", true],
   requestReply: ["reply#1", true, "reply#1", true],
   deletedTemporaryQueue: ["ok", false],
+  replyInParts: [300],
+  temporaryRedelivery: ["a#1", "a#2", "b#1"],
+  deleteConsumedTemporary: ["ok", "ok", 0],
   duplicateClientId: ["InvalidClientIDException"],
   longClientId: ["InvalidClientIDException", "ok", "a#1", "ok"],
   pooledClientId: ["a#1", "b#1", "c#1"],
@@ -80,6 +83,11 @@ export const differences: Record<string, Difference> = {
     documentedAs: "Blob messages",
     activeMq: ["ok"],
     gateway: [failure("JMSException", "does not support blob messages")],
+  },
+  duplicateId: {
+    documentedAs: "_AMQ_DUPL_ID",
+    activeMq: ["a#1", "a#1"],
+    gateway: ["a#1", "none"],
   },
   reconnectPendingReply: {
     documentedAs: "pending reply",
