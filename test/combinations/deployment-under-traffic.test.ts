@@ -167,6 +167,23 @@ test("an idle client follows the edition, and keeps the old path without a grant
   expect(role.problems).toMatchObject([{ code: "DIRECT_SEND_FAILED", message }]);
 });
 
+test("an idle gateway admits a new destination, and its consumer follows a new policy", async () => {
+  const { role, deploy, grant } = await start();
+  const client = await openGateway(role);
+  const consumer = await client.createConsumer("jobs");
+  await deploy();
+  await (await client.createProducer("added.fifo")).send("a");
+
+  await (await client.createProducer("jobs")).send({ body: "poison", durable: true });
+  (await consumer.take(1)).delivery.modified({ delivery_failed: true });
+  await sleep(30_000);
+  const admin = await grant("operator", { operate: true }).connectAdmin();
+  expect(await admin.listDeadLetters({ broker: "us" })).toMatchObject([
+    { message: { text: "poison" } },
+  ]);
+  expect(consumer.bodies()).toEqual(["poison"]);
+});
+
 test("a warm Lambda handler sends receipts to a new standby", async () => {
   const { role, deploy, countSends } = await start();
   const addresses = getAddresses("us");

@@ -96,7 +96,7 @@ export class Feed implements Relay {
     const prefetcher = new Prefetcher(counts, deliveries, {
       isTopic: true,
       subscription: `subscriber/${number}`,
-      policies: this.#context.config.destinationPolicies,
+      config: this.#context.config,
       stalls,
       onUnused: () => this.#unsubscribe(subscriber),
     });

@@ -5,10 +5,10 @@ import {
   TaskSet,
   waitUntil,
 } from "../../../client/internal.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { Destination } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Message } from "../../../core/message/message.ts";
-import type { StoredPolicy } from "../../../core/policy/policy.ts";
 import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
@@ -35,7 +35,7 @@ export interface PrefetcherOptions {
   readonly isTemporary?: boolean;
   /** Names a topic subscription in the delivery counts. */
   readonly subscription?: string;
-  readonly policies?: readonly StoredPolicy[] | undefined;
+  readonly config?: Pick<BrokerConfig, "destinationPolicies">;
   /** Shared with the other prefetchers of its queue. */
   readonly competitors?: Competitors | undefined;
   /** The broker chose its reader, so it passes no message to those of other prefetchers. */
@@ -316,7 +316,7 @@ export class Prefetcher implements FlowControl {
   }
 
   #fail(entry: Entry): void {
-    const { subscription = "", policies } = this.#options;
+    const { subscription = "", config } = this.#options;
     const next = { deliveryCount: entry.deliveryCount + 1, isGuess: false };
     // The first redelivery has no delay, so a temporary destination can keep its order.
     if (this.#options.isTemporary && entry.deliveryCount === 1) {
@@ -324,7 +324,7 @@ export class Prefetcher implements FlowControl {
       return;
     }
     this.#counts.remember(subscription, entry.received, next);
-    entry.finish(toFailureVerdict(entry, policies));
+    entry.finish(toFailureVerdict(entry, config?.destinationPolicies));
   }
 
   /** A postponed message does not count towards the redelivery limit. */

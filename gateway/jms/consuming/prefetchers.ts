@@ -212,7 +212,7 @@ export class Prefetchers {
       // The members of a shared subscription compete, as the consumers of a queue do.
       isTopic: isTopic && !request.isShared,
       subscription: isTopic ? (durable ? subject : key) : "",
-      policies: this.#context.config.destinationPolicies,
+      config: this.#context.config,
       competitors,
       hasPrivateQueue: request.exclusive,
       ordersGroups,
