@@ -31,6 +31,7 @@ import type {
   RedriveResult,
   TailRequest,
 } from "./types/messages.ts";
+import type { PauseRequest, QueuePause, ResumeRequest } from "./types/pauses.ts";
 import type { CancelScheduledRequest, ScheduledInfo, ScheduledQuery } from "./types/scheduled.ts";
 import type { BrokerPair, PromoteRequest, RecoveryResult, ReplayRequest } from "./types/standby.ts";
 import type {
@@ -262,6 +263,23 @@ export interface SpanMqAdmin extends Admin {
    * @throws SpanMqError `INVALID_ARGUMENT` unless it is in a bucket of this network
    */
   readLargeBody(request: { readonly address: string }): Promise<Uint8Array>;
+  /**
+   * Stops a queue's clients, gateways and Lambda consumers within 90 seconds. Producers, expiry and
+   * retention continue. `warnings` names the consumers that still receive. The call is safe to
+   * repeat, and must be repeated after a `lambda` warning, or for a broker in `unreachable`.
+   *
+   * @throws SpanMqError `DESTINATION_NOT_FOUND`, or `INVALID_DESTINATION` for a topic or pattern.
+   * @example
+   * await admin.pauseQueue({ destination: "queue://orders.new", reason: "database upgrade" });
+   */
+  pauseQueue(request: PauseRequest): Promise<Listing<QueuePause>>;
+  /**
+   * Ends a queue's pauses, enables the event sources that they disabled, and returns them. At a
+   * broker in `unreachable`, the queue may still be paused.
+   */
+  resumeQueue(request: ResumeRequest): Promise<Listing<QueuePause>>;
+  /** Lists the paused queues at each broker. */
+  listPauses(query?: ConsumerQuery): Promise<Listing<QueuePause>>;
   /** Releases the sockets, without interrupting a call. A process can exit without it. */
   close(): Promise<void>;
 }

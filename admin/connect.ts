@@ -22,6 +22,8 @@ import { readMessageHistory } from "./history/history.ts";
 import { commandLink } from "./links/command.ts";
 import { listLinks } from "./links/list.ts";
 import { readLargeBody } from "./messages/large-body.ts";
+import { pauseQueue, resumeQueue } from "./pauses/command.ts";
+import { readPauses } from "./pauses/list.ts";
 import { browseWithBodyStarts } from "./queues/browse.ts";
 import { findQueue } from "./queues/find-queue.ts";
 import { purge } from "./queues/purge.ts";
@@ -93,6 +95,10 @@ export function createAdmin(network: AdminNetwork, pools?: PoolGroup): SpanMqAdm
       readLargeBody(network, await openAnyBroker(network), address),
     tail: (request) => tail(network, request),
     purge: (request) => purge(network, request),
+    pauseQueue: (request) => pauseQueue(network, request),
+    resumeQueue: (request) => resumeQueue(network, request),
+    listPauses: (query = {}) =>
+      readBrokers(network, query, (broker) => readPauses(broker, query.destination)),
     listScheduled: (query) => listScheduled(network, query),
     cancelScheduled: (request) => cancelScheduled(network, request),
     listDeadLetterQueues: (query = {}) => readBrokers(network, query, readDeadLetterQueues),

@@ -55,6 +55,7 @@ export type {
   RedriveResult,
   TailRequest,
 } from "./types/messages.ts";
+export type { PauseRequest, PauseWarning, QueuePause, ResumeRequest } from "./types/pauses.ts";
 export type { CancelScheduledRequest, ScheduledInfo, ScheduledQuery } from "./types/scheduled.ts";
 export type {
   BrokerPair,

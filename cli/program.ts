@@ -13,6 +13,7 @@ import { addDurableCommand } from "./admin/durable.ts";
 import { addLinkCommand } from "./admin/link.ts";
 import { addMessageCommands } from "./admin/messages.ts";
 import { addOutboxCommand } from "./admin/outbox.ts";
+import { addPauseCommands } from "./admin/pause.ts";
 import { addPromoteCommand } from "./admin/promote.ts";
 import { addReplayCommand } from "./admin/replay.ts";
 import { addScheduledCommand } from "./admin/scheduled.ts";
@@ -96,6 +97,7 @@ export function createProgram(): Command {
   addDestinationsCommand(program);
   addConsumerCommands(program);
   addMessageCommands(program);
+  addPauseCommands(program);
   addDeleteCommand(program);
   addDlqCommand(program);
   addScheduledCommand(program);

@@ -1,3 +1,4 @@
+import type { LambdaClient } from "@aws-sdk/client-lambda";
 import type { SNSClient } from "@aws-sdk/client-sns";
 import type { SQSClient } from "@aws-sdk/client-sqs";
 import { type AddressResolver, createAddressResolver } from "../../aws/addresses.ts";
@@ -6,6 +7,7 @@ import {
   createSnsClients,
   createSqsClients,
 } from "../../aws/clients/clients.ts";
+import { createLambdaClients } from "../../aws/clients/management-clients.ts";
 import type { AwsSetup } from "../../aws/clients/setup.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { readClaim } from "../../aws/dynamodb/audit.ts";
@@ -43,6 +45,8 @@ export interface AdminBroker {
   readonly retries?: RetryCounter;
   readonly sqs: SQSClient;
   readonly sns: SNSClient;
+  /** Creates the client on first use. */
+  readonly getLambda: () => LambdaClient;
   readonly bodies: BodyTransfers;
   readonly readClaim: (key: ClaimKey) => Promise<ClaimRecord<Plan> | undefined>;
 }
@@ -55,6 +59,7 @@ export async function openBroker(options: BrokerOptions): Promise<AdminBroker> {
   const described = describeRecord(record);
   const dynamo = createDynamoClients(setup)(setup.region);
   const audit = { dynamo, table: described.addresses.own.auditTable };
+  const lambdaClients = createLambdaClients(setup);
   return {
     ...described,
     options,
@@ -64,6 +69,7 @@ export async function openBroker(options: BrokerOptions): Promise<AdminBroker> {
     setup,
     sqs: createSqsClients(setup)(setup.region),
     sns: createSnsClients(setup)(setup.region),
+    getLambda: () => lambdaClients(setup.region),
     bodies: createLazyBodyStore(setup),
     readClaim: (key) => readClaim({ ...audit, planFormat }, key),
   };

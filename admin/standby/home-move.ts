@@ -1,5 +1,6 @@
 import { SpanMqError } from "../../client/internal.ts";
 import { isRecoveringHome } from "../../core/broker/standby/promotion/home-move.ts";
+import { pauseRows } from "../../core/broker/state/rows.ts";
 import { toQueue } from "../../core/config/homes.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { describeMoveStage } from "../../core/explain/home.ts";
@@ -52,14 +53,18 @@ export async function planHomeMove(
   const destinations = queues.map(toQueue);
   for (const destination of destinations) {
     const key = toDestinationKey(destination);
-    if (countConsumers(consumers, key) > 0) continue;
+    const isPaused = (await pauseRows(oldHome.stateStore).read(key)) !== undefined;
+    if (!isPaused && countConsumers(consumers, key) > 0) continue;
     const queue = oldHome.addresses.queueOf({ to: "queue", destination });
     const messages = await countMessages(oldHome, [queue]);
-    if (messages > 0)
-      throw refuse(
-        `${key} holds ${messages} at its home ${from}, and has no consumer. A home moves only ` +
-          "when its queue is empty, so start a consumer first.",
-      );
+    if (messages === 0) continue;
+    const [cause, fix] = isPaused
+      ? ["is paused", "resume it"]
+      : ["has no consumer", "start a consumer"];
+    throw refuse(
+      `${key} holds ${messages} at its home ${from}, and ${cause}. A home moves only ` +
+        `when its queue is empty, so ${fix} first.`,
+    );
   }
   return { queues: destinations.map(toDestinationKey), from, to: getPeer(decision, from) };
 }

@@ -17,9 +17,12 @@ import { listConsumerQueues, measureQueue } from "../destinations/backlogs.ts";
 import { readConnections, readConsumers } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
 import { mergeLinkEnds, readLinkEnds } from "../links/list.ts";
+import { readPauses } from "../pauses/list.ts";
+import { findPauseProblems } from "../pauses/report.ts";
 import { readScheduleReport, type ScheduleReport } from "../scheduled/list.ts";
 import { findStandbyProblems } from "../standby/problems.ts";
 import { mergeStandbyReports, readStandbyReport, type StandbyReport } from "../standby/status.ts";
+import type { QueuePause } from "../types/pauses.ts";
 import type {
   Backlog,
   BrokerStatus,
@@ -37,6 +40,7 @@ interface Contents extends Omit<BrokerReport, "links" | "bridges" | "faults"> {
   readonly schedule: ScheduleReport;
   readonly refusals: readonly Problem[];
   readonly directQueues: readonly DirectQueue[];
+  readonly pauses: readonly QueuePause[];
 }
 
 interface FullReport extends BrokerReport, Contents {
@@ -83,7 +87,9 @@ export async function readStatus(
   const directQueues = reports.flatMap((report) => report.directQueues);
   const homes = listHomes(reports);
   const notices = reports.flatMap((report) => report.notices);
+  const pauses = reports.flatMap((report) => report.pauses);
   const problems = [
+    ...findPauseProblems(pauses, checkedAt),
     ...findProblems(reports, unreachable, checkedAt, homes),
     ...findHomeProblems(reports, checkedAt),
     ...reports.flatMap(({ schedule }) => schedule.problems),
@@ -108,6 +114,7 @@ export async function readStatus(
     standbys,
     ...(directQueues.length > 0 && { directQueues }),
     ...(homes.length > 0 && { homes }),
+    ...(pauses.length > 0 && { pauses }),
     backlogs: reports.flatMap(listBacklogs).sort((a, b) => sumDepth(b.depth) - sumDepth(a.depth)),
     deadLetters: reports
       .flatMap(({ deadLetters }) => deadLetters)
@@ -141,12 +148,13 @@ async function readContents(broker: AdminBroker, maxQueues: number): Promise<Con
     addresses: { own },
   } = broker;
   const ingress = listProducerQueues(config, own);
-  const [destinations, connections, readings, schedule, directQueues] = await Promise.all([
+  const [destinations, connections, readings, schedule, directQueues, pauses] = await Promise.all([
     readDestinations(broker),
     readConnections(broker),
     Promise.all(ingress.map((name) => readQueue(broker, getQueueEndpoint(own, name)))),
     readScheduleReport(broker, Date.now()),
     readDirectQueues(broker),
+    readPauses(broker),
   ]);
   const unrouted = readings.reduce((sum, { depth }) => sum + depth.waiting + depth.inFlight, 0);
   const scheduled = readings.reduce((sum, { depth }) => sum + depth.delayed, schedule.stored);
@@ -173,6 +181,7 @@ async function readContents(broker: AdminBroker, maxQueues: number): Promise<Con
     schedule,
     refusals: findRefusedConsumers(config.broker, connections),
     directQueues,
+    pauses,
     consumers,
     queues,
     deadLetters: await measureDeadLetterQueues(broker, destinations, queues),

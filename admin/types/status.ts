@@ -1,6 +1,7 @@
 // Results are plain JSON. Times are milliseconds since the epoch, and message counts are estimates.
 import type { BridgeStatus } from "../../core/jms-bridge/management/commands.ts";
 import type { LinkState } from "../../core/link/link.ts";
+import type { QueuePause } from "./pauses.ts";
 import type { StandbyStatus } from "./standby.ts";
 
 /** A broker that could not be read. The result covers the other brokers. */
@@ -74,6 +75,8 @@ export interface NetworkStatus {
   readonly directQueues?: readonly DirectQueue[];
   /** The FIFO queues that have a `home`. Absent if there are none. */
   readonly homes?: readonly HomeStatus[];
+  /** The queues that an operator has paused, at each broker. Absent if there are none. */
+  readonly pauses?: readonly QueuePause[];
   /** Queues that hold messages, largest first. */
   readonly backlogs: readonly Backlog[];
   /** Dead-letter queues that hold messages. */

@@ -29,12 +29,14 @@ import type { SubscriptionTarget } from "../../core/routing/plan.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { readQueue } from "../brokers/queues.ts";
 import {
+  countConsumers,
   describeStopped,
   listUnserved,
   readConnections,
   readConsumers,
 } from "../destinations/consumers.ts";
 import { readDestinations } from "../destinations/list.ts";
+import { explainPauses } from "../pauses/report.ts";
 import { sampleWaiting } from "../scheduled/search.ts";
 import { readLastingFaults } from "../status/faults.ts";
 import { readEntryFacts } from "./entry.ts";
@@ -92,6 +94,7 @@ export async function readFacts(
   const presences = [...snapshot.exactPresence, ...snapshot.patternPresence];
   const faults = await readLastingFaults(broker, now);
   const { records, isComplete } = await sampleWaiting(broker, snapshot.key);
+  const consumerCount = countConsumers(registered, snapshot.key);
   const consumed = new Set(registered.map((consumer) => consumer.destination));
   return {
     config,
@@ -112,6 +115,7 @@ export async function readFacts(
     },
     handlerErrors,
     stoppedConsumers: describeStopped(registered, snapshot.key),
+    pauses: await explainPauses(broker, snapshot.key, connections, consumerCount),
     subscriberError,
     entry: await readEntryFacts(broker, destination, faults),
     sendFaults: listSendFaults(faults, destination, presences),

@@ -55,11 +55,14 @@ const failedSubscriptionFix = "Remove the cause. The broker tries again every mi
 /** Explains the route to the requested broker, or to each broker that may want the message. */
 export function explainRoutes(question: RouteQuestion): FlowRoute[] {
   const entry = explainEntry(question);
-  const [first, ...others] = traceRoutes(question).map((route) => ({
-    ...route,
-    flows: route.flows && countBlockers(entry) === 0,
-    causes: [...route.causes, ...entry],
-  }));
+  const [first, ...others] = traceRoutes(question).map((route) => {
+    const pauses = question.brokers.get(brokerId(route.to))?.pauses ?? [];
+    return {
+      ...route,
+      flows: route.flows && countBlockers([...pauses, ...entry]) === 0,
+      causes: [...pauses, ...route.causes, ...entry],
+    };
+  });
   if (!first) return [];
   // A broker that no route crosses can still hold the missing messages, or have reordered them.
   const crossed = [first, ...others].flatMap(({ path }) => path);

@@ -16,6 +16,7 @@ interface MappingsOptions {
 const listingTimeoutMs = 20_000;
 const activeStates: Readonly<Record<string, QueueMapping["state"]>> = {
   Enabled: "enabled",
+  Enabling: "updating",
   Updating: "updating",
 };
 
@@ -42,7 +43,9 @@ export function createEventSourceMappings({
   };
 }
 
-async function listAllMappings(client: LambdaClient): Promise<EventSourceMappingConfiguration[]> {
+export async function listAllMappings(
+  client: LambdaClient,
+): Promise<EventSourceMappingConfiguration[]> {
   const deadline = { abortSignal: AbortSignal.timeout(listingTimeoutMs) };
   const mappings: EventSourceMappingConfiguration[] = [];
   for await (const page of paginateListEventSourceMappings({ client, pageSize: 100 }, {}, deadline))

@@ -111,6 +111,7 @@ export function createOperations(admin: SpanMqAdmin, settings: ConsoleSettings) 
       admin.listConsumers(query),
     ),
     listDurables: define("read", { destination: name }, (query) => admin.listDurables(query)),
+    listPauses: define("read", { destination: name }, (query) => admin.listPauses(query)),
     listDemand: define("read", { destination: name }, (query) => admin.listDemand(query)),
     why: define(
       "read",
@@ -148,6 +149,14 @@ export function createOperations(admin: SpanMqAdmin, settings: ConsoleSettings) 
       (request) => sendMessage(admin, request),
     ),
     purge: define("write", queue, (request) => admin.purge(request)),
+    pauseQueue: define(
+      "write",
+      { destination: name, broker: name.optional(), reason: name.optional() },
+      (request) => admin.pauseQueue(request),
+    ),
+    resumeQueue: define("write", { destination: name, broker: name.optional() }, (request) =>
+      admin.resumeQueue(request),
+    ),
     cancelScheduled: define(
       "write",
       { broker: name, destination: name, id: name },

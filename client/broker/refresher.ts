@@ -9,6 +9,8 @@ interface RefresherOptions<Value> {
   apply(value: Value): void;
   /** Receives the first failure of each outage. */
   onFailure(cause: unknown): void;
+  /** How long a caller waits for a read. @default 1000 */
+  readonly timeoutMs?: number;
 }
 
 /** Reads a value again when a caller needs it and it has aged. It has no timer. */
@@ -41,9 +43,10 @@ export class Refresher<Value> {
   /** Lambda can freeze the process during a read. The answer may then be old, so it reads again. */
   async #check(): Promise<void> {
     const startedAt = Date.now();
-    await withDeadline(this.#read(), readTimeoutMs, undefined);
-    if (Date.now() - startedAt > 2 * readTimeoutMs)
-      await withDeadline(this.#read(), readTimeoutMs, undefined);
+    const { timeoutMs = readTimeoutMs } = this.#options;
+    await withDeadline(this.#read(), timeoutMs, undefined);
+    if (Date.now() - startedAt > 2 * timeoutMs)
+      await withDeadline(this.#read(), timeoutMs, undefined);
     this.#checkedAt = Date.now();
     this.#reading = undefined;
   }

@@ -4,6 +4,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
 import type { StateStore } from "../../core/model/state-store.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import { QueuePauses } from "./queue-pauses.ts";
 import { Refresher } from "./refresher.ts";
 
 /** A connection notices a deployment within this time. */
@@ -18,16 +19,18 @@ export class BrokerWatch {
    * current. Keep the object, and read its fields when you need them.
    */
   readonly config: BrokerConfig;
+  readonly pauses: QueuePauses;
   readonly #refresher: Refresher<BrokerRecord | undefined>;
   readonly #listeners = new Set<() => void>();
 
   constructor(
     initial: BrokerRecord,
-    stateStore: Pick<StateStore, "read">,
+    stateStore: Pick<StateStore, "read" | "list">,
     onProblem: (problem: Error) => void,
   ) {
     this.latest = initial;
     this.config = { ...initial.config };
+    this.pauses = new QueuePauses(initial.config.broker, stateStore, onProblem);
     const text =
       `could not read the state of broker ${initial.config.broker}, so this connection may miss ` +
       "a deployment or a promotion. It keeps trying";

@@ -35,7 +35,7 @@ export class Announcer {
   /** The sequence number of the last announcement that SQS accepted. */
   lastSent = 0;
   hasInbox = false;
-  /** A caller that polls by itself sends no receipts. */
+  /** A caller that polls by itself sends no receipts, and ignores pauses. */
   hasExternal = false;
   isClosed = false;
   readonly #context: ConnectionContext;
@@ -73,6 +73,7 @@ export class Announcer {
       ...(this.#context.user !== undefined && { user: this.#context.user }),
       ...(this.hasInbox && { inbox: true, followsInbox: true }),
       ...(hasStandbys(config) && !this.hasExternal && { sendsReceipts: true }),
+      ...(!this.hasExternal && { followsPauses: true }),
       ...(restrictsConsumers(config) && { approvalToken: this.approvalToken }),
       ...(failures.length > 0 && { failures }),
       ...(stopped.length > 0 && !this.isClosed && { stopped }),

@@ -231,6 +231,7 @@ export function startConsumer(
       prefetchSize,
       flow: flow ?? relay,
       control,
+      pauseGate: watch.pauses.createGate(source.parts),
       monitor,
       waitTimeSeconds,
       maxExtensionMs,

@@ -5,6 +5,7 @@ import { groupBy } from "../../core/group-by.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { onAbort } from "../async/waiting.ts";
+import type { PauseGate } from "../broker/queue-pauses.ts";
 import type { Outcome } from "../handling/outcome.ts";
 import type { WorkerControl } from "../worker/control.ts";
 import type { Capacity } from "./flow-control.ts";
@@ -31,6 +32,8 @@ export interface PollOptions extends ReceiverOptions, Omit<InFlightOptions, "vis
   readonly flow?: Capacity | undefined;
   /** Applies pauses, the rate limit and the memory bound of batches. */
   readonly control?: WorkerControl | undefined;
+  /** Applies an operator's pause. */
+  readonly pauseGate?: PauseGate | undefined;
   /** Starts a group's next handler without waiting for SQS to delete the previous message. */
   readonly overlapsDeletes?: boolean;
   /** Never rejects. */
@@ -94,7 +97,9 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     load.requestedMessages += size;
     if (options.beforeReceive) await options.beforeReceive();
     maxSize = await queue.getMaxReceiveSize();
-    const isStopped = signal.aborted || control?.isPaused;
+    // After a pause, `size` is out of date, so the loop chooses it again.
+    const wasPaused = await options.pauseGate?.waitWhilePaused(signal);
+    const isStopped = signal.aborted || wasPaused || control?.isPaused;
     const visibilitySeconds = options.getVisibilitySeconds?.();
     const wanted = { maxMessages: Math.min(size, maxSize), visibilitySeconds };
     const received = isStopped ? [] : await polls.run(() => receive(wanted));
@@ -209,6 +214,7 @@ async function processGroup(
     else await deleted;
     // This costs no redelivery: a FIFO queue that limits receives is read one message at a time.
     if (options.control?.isPaused) break;
+    if (waiting.length > 0 && (await options.pauseGate?.isPaused())) break;
   }
   if (waiting.length > 0) options.control?.noteFinished();
   if (deletes.length === 0 && waiting.length === 0) return;

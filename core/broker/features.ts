@@ -14,5 +14,6 @@ export const brokerFeatures = [
   "relayedReceipts",
   "subscriptionRecovery",
   "summary",
+  "pause",
 ] as const;
 export type BrokerFeature = (typeof brokerFeatures)[number];

@@ -14,6 +14,7 @@ export type FlowCauseCode =
   | "replay-delay"
   | "rate-limit"
   | "no-consumer"
+  | "paused"
   | "handler-failing"
   | "undeclared-poller"
   | "undiscovered-subscriber"

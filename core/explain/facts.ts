@@ -5,6 +5,7 @@ import type { BrokerId, LinkId } from "../ids.ts";
 import { formatLinkName } from "../link/name.ts";
 import type { Message } from "../message/message.ts";
 import type { DestinationView } from "../routing/view.ts";
+import type { FlowCause } from "./cause.ts";
 import type { HomeFacts } from "./home.ts";
 
 /** A message at broker `from`, and what is known about the network around it. */
@@ -37,6 +38,8 @@ export interface BrokerFacts {
     | undefined;
   /** Set if no consumer there receives. Continues the sentence "Every consumer is ...". */
   readonly stoppedConsumers?: string | undefined;
+  /** The operators' pauses that stop the destination's consumers there. */
+  readonly pauses?: readonly FlowCause[];
   /** The errors of handlers that keep failing on the destination's messages. */
   readonly handlerErrors?: readonly string[];
   /** The lasting failures of sends to the destination, or to the queue of one of its subscribers. */

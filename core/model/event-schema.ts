@@ -135,6 +135,7 @@ const connectionState: z.ZodType<ConnectionState> = z.object({
   user: nonEmptyString.max(255).exactOptional(),
   followsInbox: z.boolean().exactOptional(),
   sendsReceipts: z.boolean().exactOptional(),
+  followsPauses: z.boolean().exactOptional(),
   approvalToken: nonEmptyString.exactOptional(),
   // A malformed report must not cost the connection its lease.
   stopped: z.array(stoppedConsumer).optional().catch(undefined),

@@ -227,6 +227,14 @@ export interface Downtime {
   readonly until: number;
 }
 
+/** An operator's pause of a queue. Clients read it before they poll, and dispatch ignores it. */
+export interface PauseRecord {
+  readonly pausedAt: number;
+  readonly reason?: string;
+  /** The Lambda event source mappings that the pause has disabled, or is about to disable. */
+  readonly eventSources: readonly { readonly uuid: string; readonly functionName: string }[];
+}
+
 /** A lock that expires by itself at `until`. */
 export interface LeaseRecord {
   readonly until: number;
@@ -326,6 +334,8 @@ export interface StateRecords {
   broker: BrokerRecord;
   /** Id: "summary". */
   summary: BrokerSummary;
+  /** Operators write these. Id: the queue's key. */
+  pause: PauseRecord;
   /** Id: destination key, `consumers|<destination key>` or "links". */
   advised: AdvisedRecord;
   /** Operators and consumers write these. Scope: "operator" or "consumer". Id: `<event>|<digest>`. */

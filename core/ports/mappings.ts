@@ -3,7 +3,7 @@ import type { Destination, DestinationKey } from "../destination/destination.ts"
 /** A Lambda event source mapping that polls, or may poll, one of the broker's queues. */
 export interface QueueMapping {
   readonly queue: DestinationKey;
-  /** Lambda does not say whether a mapping that it is updating is enabled. */
+  /** A mapping that Lambda is updating or enabling may or may not poll. */
   readonly state: "enabled" | "updating";
 }
 

@@ -55,6 +55,8 @@ export interface ConnectionState {
   readonly followsInbox?: boolean;
   /** Its durable subscribers send receipts to the standbys of their topics. */
   readonly sendsReceipts?: boolean;
+  /** Its consumers stop while an operator has paused their queue. For operators only. */
+  readonly followsPauses?: boolean;
   /** How many of its inboxes were deleted while the connection was paused. The broker sets it. */
   readonly inboxGeneration?: number;
   /** With `restrictConsumers`: the secret that names the client's approvals. It is not stored. */

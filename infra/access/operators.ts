@@ -81,6 +81,7 @@ export function getOperatorPermissions(topology: Topology): Permission[] {
   );
   return [
     ...getReadOnlyPermissions(topology),
+    ...getPausePermissions(topology),
     {
       actions: [...consumeActions, ...moveTaskActions, "sqs:SendMessage", "sqs:PurgeQueue"],
       resources: listQueueArns(topology),
@@ -122,6 +123,29 @@ export function getOperatorPermissions(topology: Topology): Permission[] {
         ...journals.flatMap(({ keyArns }) => keyArns),
         ...external.flatMap((each) => each.encryptionKey ?? []),
       ],
+    },
+  ];
+}
+
+/**
+ * IAM has no condition key for a mapping's queue, and consumers can have any name. The grant
+ * therefore covers the region's mappings, except those of brokers and their bridges.
+ */
+function getPausePermissions({ local }: Topology): Permission[] {
+  const toArn = (resource: string): string => buildArn("lambda", local.location, resource);
+  const ownFunctions = ["dispatch", "control", "standby", "bridge-*"].map((name) =>
+    toArn(`function:spanmq-*-${name}`),
+  );
+  return [
+    {
+      actions: ["dynamodb:PutItem", "dynamodb:DeleteItem"],
+      resources: [local.tableArn(local.stateTable)],
+      conditions: restrictToPartitions("broker#pause"),
+    },
+    {
+      actions: ["lambda:UpdateEventSourceMapping"],
+      resources: [toArn("event-source-mapping:*")],
+      conditions: { ArnNotLike: { "lambda:FunctionArn": ownFunctions } },
     },
   ];
 }

@@ -85,7 +85,7 @@ function addPolicies(
       Validations.of(scope).acknowledge({
         id: `AwsSolutions-IAM5[Resource::${formatArnForNag(Stack.of(scope), arn)}]`,
         reason:
-          "Operators manage all of one broker's resources, and read metrics and Lambda's settings.",
+          "Operators manage all of one broker's resources, read metrics and Lambda's settings, and pause consumers.",
       });
 }
 

@@ -191,7 +191,8 @@ export class OfflineBroker implements TestBroker {
   openContext(onProblem: (problem: Error) => void): ConnectionContext {
     const send = async ({ input }: { readonly input: SendMessageRequest }) => this.#accept(input);
     const record = { config: this.config, version: 0, keys: [], peerKeys: {} };
-    const watch = new BrokerWatch(record, { read: async () => undefined }, onProblem);
+    const emptyTable = { read: async () => undefined, list: async () => [] };
+    const watch = new BrokerWatch(record, emptyTable, onProblem);
     const context: Partial<ConnectionContext> = {
       id: connectionId("lambda"),
       watch,

@@ -14,6 +14,7 @@ export interface EventSources {
 
 export interface Mapping {
   readonly UUID: string;
+  readonly FunctionArn: string;
   readonly State: "Enabled" | "Disabled";
 }
 
@@ -28,6 +29,7 @@ export function createEventSources(): EventSources {
   const disabledPollers: RunningEventSource[] = [];
   const toMapping = (registration: Registration): Mapping => ({
     UUID: String(registrations.indexOf(registration)),
+    FunctionArn: registration.source.functionArn,
     State: registration.running ? "Enabled" : "Disabled",
   });
   const disable = (registration: Registration): void => {

@@ -111,6 +111,7 @@ export const roots: readonly Root[] = [
       "standby",
       "dead-letters",
       "subscriptions",
+      "pauses",
       "queues",
       "destinations",
       "scheduled",

@@ -2,6 +2,7 @@ import type { AdminBroker } from "../../admin/brokers/broker.ts";
 import type { AdminNetwork } from "../../admin/brokers/network.ts";
 import { createAddressResolver } from "../../aws/addresses.ts";
 import { createSnsClients, createSqsClients } from "../../aws/clients/clients.ts";
+import { createLambdaClients } from "../../aws/clients/management-clients.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { leaseRows } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
@@ -37,7 +38,7 @@ export function createFakeBroker(
   const config = aBrokerConfig(input, broker);
   const setup = {
     region,
-    endpoints: { sqs: endpoint, sns: endpoint, cloudwatch: endpoint },
+    endpoints: { sqs: endpoint, sns: endpoint, lambda: endpoint, cloudwatch: endpoint },
     credentials: { accessKeyId: "test", secretAccessKey: "test" },
   };
   const stateStore = createMemoryStateStore();
@@ -53,6 +54,7 @@ export function createFakeBroker(
     bodies: createMemoryBodies(),
     readClaim: async () => undefined,
     sqs: stubClient(createSqsClients(setup)(region), respond),
+    getLambda: () => stubClient(createLambdaClients(setup)(region), () => ({})),
     sns: createSnsClients(setup)(region),
   };
 }

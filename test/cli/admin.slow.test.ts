@@ -47,13 +47,19 @@ const configuration: NetworkInput = {
   },
   links: ["us -> eu"],
 };
-const cwd = createDirectory({ "network.jsonc": configuration });
+const cwd = createDirectory({
+  "network.jsonc": configuration,
+  "handler.mjs": "export const handler = async () => ({ batchItemFailures: [] });",
+});
 const connections: Connection[] = [];
 let network: EmbeddedNetwork;
 let admin: SpanMqAdmin;
 
 beforeAll(async () => {
-  network = await startNetwork(configuration, { subscriptionGraceSeconds: 0 });
+  network = await startNetwork(configuration, {
+    subscriptionGraceSeconds: 0,
+    handlers: [{ broker: "us", destination: "queue://invoked", module: join(cwd, "handler.mjs") }],
+  });
   expect(await network.waitForRouting(120_000)).toEqual([]);
   admin = await connectAdmin(getOptions("us"));
 });
@@ -106,6 +112,23 @@ describe.concurrent("an operator", () => {
       stdout: "Link us -> eu forwards messages.\n",
     });
     await expect.poll(() => received, longWait).toEqual(["held"]);
+  });
+
+  test("pauses a Lambda consumer, and resumes it with the suggested command", async ({
+    expect,
+  }) => {
+    const paused = await run("pause invoked --reason 'database upgrade'", { SPANMQ_BROKER: "eu" });
+    expect(paused).toMatchObject({ code: 0, stderr: "" });
+    expect(paused.stdout).toMatch(/at us, including .* local-handler-1.*at eu\..*retention/s);
+    const [status, why] = await Promise.all([run("status"), run("why invoked --from us")]);
+    expect(why.stdout).toMatch(/us: paused\n {2}Cause \(paused\).*database upgrade/);
+    expect(status.stdout).toContain("queue://invoked has been paused at us, eu for");
+    expect((await run("resume invoked --broker eu")).stdout).not.toContain("at us");
+    expect((await run(findCommand(status.stdout, "resume"))).stdout).toMatch(/^Resumed .* at us/);
+    // Only an enabled event source is stored.
+    const again = await admin.pauseQueue({ destination: "invoked", broker: "us" });
+    expect(again.items[0]?.eventSources).toHaveLength(1);
+    await admin.resumeQueue({ destination: "invoked" });
   });
 
   test("reads why a handler failed, and redrives after fixing it", async ({ expect }) => {

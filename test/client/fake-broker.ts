@@ -89,9 +89,13 @@ export class FakeBroker {
   };
   /** Runs before each read of `brokerRecord`, and may delay it or throw. */
   beforeRead: () => unknown = () => {};
+  listPauses = async (): Promise<{ id: string }[]> => [];
   readonly #watch = new BrokerWatch(
     this.brokerRecord,
-    { read: async () => ({ value: await this.#readRecord() }) as never },
+    {
+      read: async () => ({ value: await this.#readRecord() }) as never,
+      list: () => this.listPauses() as never,
+    },
     (problem) => this.context.onProblem(problem),
   );
   readonly context: ConnectionContext = {

@@ -32,6 +32,7 @@ export const dimensions = {
     "redrive",
     "poison",
     "redeployment",
+    "pause",
   ],
 } as const;
 
@@ -53,6 +54,10 @@ export const impossiblePairs: readonly ImpossiblePair[] = [
   // These need a SpanMQ header or a body pointer, which an entry queue ignores.
   ...(["large", "deduplicated", "expiring"] as const).map((message) => ({
     pair: { message, producer: "entry" as const },
+  })),
+  // A pause is for queues.
+  ...(["durable", "shared"] as const).map((consumer) => ({
+    pair: { consumer, event: "pause" as const },
   })),
   // A bridge has no handler that could refuse one message.
   { pair: { consumer: "bridge", event: "poison" } },

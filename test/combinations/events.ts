@@ -17,6 +17,7 @@ export const events: Record<Plan["event"], (world: World, traffic: Traffic) => P
   redrive,
   poison: sendPoison,
   redeployment: redeploy,
+  pause: pauseAndResume,
 };
 
 /** The consumers close during the outage, so their receipts must wait elsewhere. */
@@ -151,6 +152,25 @@ async function redeploy(world: World, traffic: Traffic): Promise<void> {
   await Promise.all([world.redeploy(), traffic.send("deployment")]);
   await sleep(minuteMs);
   await traffic.startConsumers("us");
+}
+
+/** The pause outlasts a restart of the consumers. It names those that it cannot stop. */
+async function pauseAndResume({ admin, plan }: World, traffic: Traffic): Promise<void> {
+  const { destination, consumer } = plan;
+  const { items, unreachable } = await admin.pauseQueue({ destination });
+  const warning = { "plain SDK": "plain-consumer", bridge: "bridge" }[consumer as string];
+  expect(unreachable).toEqual([]);
+  expect(items.flatMap(({ warnings }) => warnings.map(({ kind }) => kind))).toEqual(
+    warning ? [warning] : [],
+  );
+  await sleep(90_000);
+  const entries = await traffic.send("paused");
+  await sleep(minuteMs);
+  await traffic.stopConsumers();
+  await traffic.startConsumers("us");
+  await sleep(minuteMs);
+  if (!warning) expect(entries.flatMap(({ handledAt }) => handledAt)).toEqual([]);
+  await admin.resumeQueue({ destination });
 }
 
 /** Returns the bodies of both brokers' dead letters. */

@@ -17,7 +17,7 @@ export function planRun(combination: Combination, seed: number) {
   const movesBroker = event === "promotion" || event === "failback";
   const isPlain = /^(Lambda without|plain SDK|bridge)/.test(consumer);
   const isDeclared = isPlain || consumer === "Lambda with the middleware";
-  const staysConnected = ["none", "redrive", "poison", "redeployment"].includes(event);
+  const staysConnected = ["none", "redrive", "poison", "redeployment", "pause"].includes(event);
   return {
     ...combination,
     isFifo,

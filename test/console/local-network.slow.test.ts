@@ -89,6 +89,26 @@ test("shows a stopped link as a problem, and starts it", async () => {
   await link.locator(".spark:not(.idle)").waitFor();
 });
 
+test("pauses a queue with a reason, and resumes it", async () => {
+  const page = await openPage(local.consoleUrl);
+  await page.locator("nav").getByText("Destinations").click();
+  await page.getByText("queue://shipments").first().click();
+  await page.getByRole("button", { name: "Pause queue://shipments" }).click();
+  await page.getByLabel("Reason").fill(markup);
+  await page.locator("dialog [type=submit]").click();
+  expect(await page.locator("dialog .notice").textContent()).toBe("Paused at us, eu, ap.");
+  await saveScreenshot(page, "pause-dialog");
+  await page.getByRole("button", { name: "Close" }).click();
+  expect(await page.locator("main .notice.warning").first().textContent()).toContain(markup);
+  await saveScreenshot(page, "paused");
+  await page.locator("nav").getByText("Network").click();
+  await getCard(page, "Problems").getByText("has been paused at us, eu, ap").waitFor();
+  await saveScreenshot(page, "paused-network");
+  await page.goBack();
+  expect(await confirmAction(page, "Resume queue://shipments")).toBe("Resumed at us, eu, ap.");
+  await page.getByText("has been paused").first().waitFor({ state: "detached" });
+});
+
 test("shows the errors of failing handlers, and redrives after the fix", async () => {
   const eu = await open("eu", "eu-west-1");
   const refund = vi.fn().mockRejectedValue(new Error("no such order"));

@@ -50,6 +50,8 @@ test.for(
   Object.entries({
     send: { ...queue, body: "", options: {} },
     purge: queue,
+    pauseQueue: { destination: "orders" },
+    resumeQueue: { destination: "orders" },
     cancelScheduled: { ...queue, id: "m" },
     purgeDeadLetters: deadLetters,
     redrive: deadLetters,

@@ -53,6 +53,7 @@ export const jobRows = defineRows("job");
 export const journalRows = defineRows("journal");
 export const leaseRows = defineRows("lease");
 export const linkRows = defineRows("link");
+export const pauseRows = defineRows("pause");
 export const syncedRootRows = defineRows("seen");
 export const viewRows = defineRows("view");
 

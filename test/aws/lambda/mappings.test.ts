@@ -25,10 +25,11 @@ const firstPage = {
 
 test("lists the active mappings of the broker's queues from every page", async () => {
   const { result } = await list(async () => ({
-    EventSourceMappings: [{ EventSourceArn, State: "Updating" }],
+    EventSourceMappings: ["Updating", "Enabling"].map((State) => ({ EventSourceArn, State })),
   }));
   expect(result).toEqual([
     { queue: "queue://jobs", state: "enabled" },
+    { queue: "queue://jobs", state: "updating" },
     { queue: "queue://jobs", state: "updating" },
   ]);
 });

@@ -53,10 +53,10 @@ test.for(["connection", "consumer"])(
 
 test("handlers of two connections can close each other's connection", async () => {
   const other = new FakeBroker();
-  await broker.connection.consume("jobs", () => sleep(10).then(other.connection.close));
-  await other.connection.consume("jobs", () => sleep(10).then(broker.connection.close));
   broker.enqueue(["a"]);
   other.enqueue(["b"]);
+  await broker.connection.consume("jobs", () => sleep(10).then(other.connection.close));
+  await other.connection.consume("jobs", () => sleep(10).then(broker.connection.close));
   await advance(3_000);
   expect([broker.queue.size, other.queue.size]).toEqual([0, 0]);
 });

@@ -77,7 +77,11 @@ export class FakeStandby {
       await failUnlessUp(this.table);
       return { value: getState() };
     };
-    const watch = new BrokerWatch(getState() as never, { read } as never, onProblem);
+    const watch = new BrokerWatch(
+      getState() as never,
+      { read, list: async () => [] } as never,
+      onProblem,
+    );
     const standby = createStandbyClient(watch, () => this as never, onProblem, this.bodies);
     return { watch, config: watch.config, standby };
   }

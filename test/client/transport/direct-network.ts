@@ -109,7 +109,11 @@ export function connectProducer(network: Pick<SimulatedNetwork, "broker" | "clou
   };
   const real = createProducer({
     ...context,
-    watch: new BrokerWatch({ config } as never, { read: async () => undefined }, context.onProblem),
+    watch: new BrokerWatch(
+      { config } as never,
+      { read: async () => undefined, list: async () => [] },
+      context.onProblem,
+    ),
     requireFeature: () => {},
     bodies: createMemoryBodies(),
     sendSqs: createSqs(async (call) => call()),

@@ -14,6 +14,7 @@ import { formatDateTime, revealControls } from "../shared/format.ts";
 import { type RequestState, usePolling, useSettings } from "../shared/hooks.ts";
 import { Table } from "../shared/table.tsx";
 import { ConsumerTable } from "./consumers.tsx";
+import { PauseButtons, PauseNotices } from "./pause.tsx";
 import { Why } from "./why.tsx";
 
 const maxScheduledShown = 20;
@@ -29,6 +30,7 @@ export function DestinationPage({
   const [chosen, setBroker] = useState(initialBroker);
   const consumers = usePolling("listConsumers", { destination });
   const resources = usePolling("getDestination", { destination });
+  const pauses = usePolling("listPauses", { destination });
   // This listing can read every scheduled message of the network.
   const scheduled = usePolling(
     "listScheduled",
@@ -53,13 +55,17 @@ export function DestinationPage({
     <>
       <div class="row heading">
         <h1>{destination}</h1>
-        <label class="row">
-          At broker
-          <select value={broker} onChange={(event) => setBroker(event.currentTarget.value)}>
-            <BrokerOptions />
-          </select>
-        </label>
+        <div class="row">
+          <label class="row">
+            At broker
+            <select value={broker} onChange={(event) => setBroker(event.currentTarget.value)}>
+              <BrokerOptions />
+            </select>
+          </label>
+          {!isTopic && <PauseButtons destination={destination} pauses={pauses} />}
+        </div>
       </div>
+      <PauseNotices pauses={pauses} />
       {isTopic ? (
         <Durables destination={destination} />
       ) : (

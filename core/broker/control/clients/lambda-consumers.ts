@@ -12,7 +12,7 @@ import type { QueueMapping } from "../../../ports/mappings.ts";
 import { buildDeclaredPresence } from "../../../presence/consumers.ts";
 import type { DestinationView } from "../../../routing/view.ts";
 import type { ControlPorts } from "../../control-ports.ts";
-import { discoveryRows } from "../../state/rows.ts";
+import { discoveryRows, pauseRows } from "../../state/rows.ts";
 import { deletePresence, writePresence } from "./presences.ts";
 
 export type LambdaDiscoveryPorts = Pick<ControlPorts, "stateStore" | "events" | "mappings">;
@@ -49,6 +49,8 @@ export async function discoverLambdaConsumers(
     const stored = rows.get(key);
     const previousCount = stored?.value.found ?? 0;
     const count = countUndeclared(config, key, mappings, previousCount);
+    // A pause disables the mappings, and must not change the routes.
+    if (count < previousCount && (await pauseRows(ports.stateStore).read(key))) continue;
     if (count !== previousCount || stored?.value.lookedAt === 0)
       await recordCount(ports, config, { key, count, stored }, now);
   }

@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { pauseRows } from "../../../../core/broker/state/rows.ts";
 import { simulate } from "../../../support/simulator/network.ts";
 import { networkOf, pair } from "../../../support/simulator/topologies.ts";
 
@@ -27,6 +28,16 @@ test("a mapping keeps its previous state while Lambda updates it", async () => {
   expect(await setMappings("updating")).toBe(0);
   expect(await setMappings("enabled")).toBe(1);
   expect(await setMappings("updating")).toBe(1);
+});
+
+test("a mapping that a pause has disabled keeps its demand until the pause ends", async () => {
+  const { network, setMappings } = await start();
+  const rows = pauseRows(network.broker("b").stateStore);
+  await setMappings("enabled");
+  const revision = await rows.write(jobs, { pausedAt: 0, eventSources: [] }, undefined);
+  expect(await setMappings()).toBe(1);
+  await rows.delete(jobs, { revision });
+  expect(await setMappings()).toBe(0);
 });
 
 test("a failed listing keeps the known consumers", async () => {

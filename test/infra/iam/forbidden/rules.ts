@@ -1,3 +1,4 @@
+import { buildArn } from "../../../../core/destination/location.ts";
 import type { Access } from "../../../support/iam/requests.ts";
 import type { Principal } from "../../../support/iam/resources.ts";
 import { eu, getAdministrator, getRole, partner, us } from "./network.ts";
@@ -84,6 +85,14 @@ const changeRouting: Call[] = ["broker#", "view#queue://payroll", "connection#"]
 );
 const approveCommand: Call = [onRow("PutItem", "approval#operator"), operator];
 const purge: Call = [onQueue("PurgeQueue", us.queue("orders.new")), operator];
+const pause: Call[] = [
+  [onRow("PutItem", "broker#pause"), operator],
+  [onRow("DeleteItem", "broker#pause"), operator],
+  [onEventSource("orders-handler"), operator],
+];
+const switchOwnSources: Call[] = [us.dispatchRole, us.controlRole, us.standbyRole]
+  .concat(`${us.prefix}bridge-archive`)
+  .map((name) => [onEventSource(name), administrator]);
 const cancelPayroll: Call = [
   onRow("UpdateItem", "cancelled|queue://payroll|id", us.auditTable),
   payroll,
@@ -113,6 +122,7 @@ export const rules: readonly Rule[] = [
         readSigningKey,
       ],
       "list large bodies": [listBodies],
+      "pause or resume a queue": pause,
       "purge a queue, write routing state, or approve an operator's command": [
         purge,
         ...changeRouting,
@@ -169,6 +179,7 @@ export const rules: readonly Rule[] = [
         ...sendToPayroll,
         purge,
         cancelPayroll,
+        ...pause,
         approveCommand,
         ...changeRouting,
         [onQueue("SendMessage", us.controlQueue), operator],
@@ -180,6 +191,7 @@ export const rules: readonly Rule[] = [
     roles: [operator],
     cannot: {
       "read the signing key, or write routing state": [readSigningKey, ...changeRouting],
+      "change the event sources of a broker or its bridges": switchOwnSources,
     },
   },
   {
@@ -269,6 +281,15 @@ function onQueue(action: string, name: string, broker = us): Access {
 function onPrivateQueue(action: string, grantName: string): Access {
   const context = { "aws:ResourceTag/spanmq:consume": grantName };
   return { ...onQueue(action, us.clientQueue("any")), context };
+}
+
+function onEventSource(functionName: string): Access {
+  const toArn = (name: string) => buildArn("lambda", us.location, name);
+  return {
+    action: "lambda:UpdateEventSourceMapping",
+    resource: toArn("event-source-mapping:any"),
+    context: { "lambda:FunctionArn": toArn(`function:${functionName}`) },
+  };
 }
 
 function onBucket(action: string, path: string): Access {

@@ -1,0 +1,79 @@
+import { UpdateEventSourceMappingCommand } from "@aws-sdk/client-lambda";
+import { listAllMappings } from "../../aws/lambda/mappings.ts";
+import { waitUntil } from "../../client/internal.ts";
+import { toDestination } from "../../core/destination/destination.ts";
+import type { AdminBroker } from "../brokers/broker.ts";
+
+/** A Lambda event source mapping on one of a broker's queues. */
+export interface EventSource {
+  readonly uuid: string;
+  readonly functionName: string;
+  readonly queueArn: string;
+  /** As Lambda reports it, such as `Enabled` or `Disabling`. */
+  readonly state: string;
+  /** Only a consumer's mapping belongs to a pause. A bridge switches its own. */
+  readonly owner: "consumer" | "bridge" | "broker";
+}
+
+/** How long a command waits for Lambda to finish an earlier change of a mapping. */
+export const settleTimeoutMs = 60_000;
+const settleIntervalMs = 2_000;
+
+const bridgeFunctionName = /^spanmq-[^-]+-[^-]+-bridge-/;
+const brokerFunctionName = /^spanmq-[^-]+-[^-]+-(dispatch|control|standby)$/;
+/** A `JmsBridge` construct has a generated name. Its function also polls a queue with this id. */
+const bridgeRetryQueueId = "BridgeOrders";
+
+/** Lists the mappings in the broker's account and region. */
+export async function listEventSources(broker: AdminBroker): Promise<EventSource[]> {
+  const mappings = await listAllMappings(broker.getLambda());
+  const bridgeArns = mappings
+    .filter(({ EventSourceArn }) => EventSourceArn?.includes(bridgeRetryQueueId))
+    .map(({ FunctionArn }) => FunctionArn);
+  return mappings.map(({ UUID = "", FunctionArn = "", EventSourceArn = "", State = "" }) => {
+    const functionName = FunctionArn.split(":")[6] ?? "";
+    const source = { uuid: UUID, functionName, queueArn: EventSourceArn, state: State };
+    if (brokerFunctionName.test(functionName)) return { ...source, owner: "broker" };
+    const isBridge = bridgeFunctionName.test(functionName) || bridgeArns.includes(FunctionArn);
+    return { ...source, owner: isBridge ? "bridge" : "consumer" };
+  });
+}
+
+export function selectForQueue(
+  { addresses }: AdminBroker,
+  sources: readonly EventSource[],
+  key: string,
+): EventSource[] {
+  const arn = addresses.own.destinationArn(toDestination(key));
+  return sources.filter(({ queueArn }) => queueArn === arn);
+}
+
+/**
+ * Lists the mappings of a queue's consumers, once none is changing or the wait has timed out. Lambda
+ * rejects an update during another one, and does not say whether such a mapping is enabled.
+ */
+export function listSettledSources(broker: AdminBroker, key: string): Promise<EventSource[]> {
+  async function check(elapsedMs: number): Promise<EventSource[] | false> {
+    const sources = selectForQueue(broker, await listEventSources(broker), key).filter(
+      ({ owner, state }) => owner === "consumer" && state !== "Deleting",
+    );
+    const isSettled = sources.every(({ state }) => state === "Enabled" || state === "Disabled");
+    return (isSettled || elapsedMs >= settleTimeoutMs) && sources;
+  }
+  return waitUntil(check, [], settleIntervalMs);
+}
+
+/** Tries every mapping, and then throws the first error. */
+export async function switchSources(
+  broker: AdminBroker,
+  sources: readonly EventSource[],
+  isEnabled: boolean,
+): Promise<void> {
+  const lambda = broker.getLambda();
+  const errors: unknown[] = [];
+  for (const { uuid } of sources)
+    await lambda
+      .send(new UpdateEventSourceMappingCommand({ UUID: uuid, Enabled: isEnabled }))
+      .catch((error: unknown) => errors.push(error));
+  if (errors.length > 0) throw errors[0];
+}

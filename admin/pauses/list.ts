@@ -1,0 +1,129 @@
+import { pauseRows } from "../../core/broker/state/rows.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { isPattern } from "../../core/destination/filter.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import { groupBy } from "../../core/group-by.ts";
+import { buildClientPresence, buildDeclaredPresence } from "../../core/presence/consumers.ts";
+import type { ConnectionRecord } from "../../core/presence/presence.ts";
+import type { AdminBroker } from "../brokers/broker.ts";
+import { createNameMatcher } from "../brokers/names.ts";
+import { readConnections } from "../destinations/consumers.ts";
+import type { PauseWarning, QueuePause } from "../types/pauses.ts";
+import { type EventSource, listEventSources, selectForQueue } from "./event-sources.ts";
+
+/** A client's private queue that receives the messages of several queues. */
+interface MixedQueue {
+  readonly host: string;
+  /** The names and patterns that the consumer asked for. */
+  readonly destinations: readonly string[];
+}
+
+const stoppedStates = ["Disabled", "Disabling", "Deleting"];
+
+/** Lists a broker's pauses that match a name or pattern. Without any, it makes only one query. */
+export async function readPauses(broker: AdminBroker, filter?: string): Promise<QueuePause[]> {
+  const { config, stateStore } = broker;
+  const matches = createNameMatcher(filter);
+  const rows = (await pauseRows(stateStore).list()).filter(({ id }) => matches(id));
+  if (rows.length === 0) return [];
+  const [connections, sources] = await Promise.all([
+    readConnections(broker),
+    listEventSources(broker).catch(describeFailure),
+  ]);
+  return rows.map(({ id: key, value }) => {
+    const warnings: PauseWarning[] = [];
+    if (typeof sources === "string") {
+      const message = `The Lambda consumers of ${key} at ${config.broker} are unknown: ${sources}`;
+      warnings.push({ kind: "lambda", message });
+    } else warnings.push(...checkPollers(config, key, selectForQueue(broker, sources, key)));
+    warnings.push(...checkClients(config, key, connections));
+    return { broker: config.broker, destination: key, ...value, warnings };
+  });
+}
+
+/** Lists the private queues that a pause of `key` stops, although they also serve other queues. */
+export function listMixedQueues(
+  connections: readonly ConnectionRecord[],
+  key: string,
+): MixedQueue[] {
+  const matches = createNameMatcher(key);
+  return connections.flatMap((connection) => {
+    const presences = connection.followsPauses ? buildClientPresence(connection, 0) : [];
+    const owned = presences.filter(({ ownQueue }) => ownQueue);
+    return [...groupBy(owned, ({ ownQueue }) => ownQueue).values()]
+      .map((parts) => parts.map(({ destination }) => destination))
+      .filter((parts) => parts.length > 1 || parts.some((part) => isPattern(toDestination(part))))
+      .filter((parts) => parts.some(matches))
+      .map((destinations) => ({ host: nameHost(connection), destinations }));
+  });
+}
+
+/** Names the consumers without a connection that still receive. */
+function checkPollers(
+  { broker, jmsBridges = [], consumers }: BrokerConfig,
+  key: string,
+  sources: readonly EventSource[],
+): PauseWarning[] {
+  const warnings: PauseWarning[] = [];
+  const running = sources.filter(({ state }) => !stoppedStates.includes(state));
+  for (const { functionName, owner, uuid } of running) {
+    const subject = `${functionName} still receives from ${key} at ${broker}`;
+    if (owner === "consumer") {
+      const message = `Function ${subject}, because its event source ${uuid} is not disabled.`;
+      warnings.push({ kind: "lambda", message });
+    } else if (owner === "bridge") {
+      const message = `Bridge function ${subject}. Stop it with "spanmq bridge pause".`;
+      warnings.push({ kind: "bridge", message });
+    }
+  }
+  // A bridge with a selector reads a queue of its own.
+  for (const { name, source, selector } of jmsBridges) {
+    if (!selector || source.broker !== broker || toDestinationKey(source.destination) !== key)
+      continue;
+    const message = `Bridge ${name} ignores the pause of ${key} at ${broker}. Stop it with "spanmq bridge pause".`;
+    warnings.push({ kind: "bridge", message });
+  }
+  // A declaration may also stand for a Lambda consumer or a bridge.
+  const isDeclared = buildDeclaredPresence(consumers).some(
+    ({ destination, worker, ownQueue }) => destination === key && !worker && !ownQueue,
+  );
+  if (isDeclared && sources.length === 0) {
+    const message = `Broker ${broker} declares a consumer of ${key} that has no event source. A plain SQS consumer still receives.`;
+    warnings.push({ kind: "plain-consumer", message });
+  }
+  return warnings;
+}
+
+function checkClients(
+  { broker }: BrokerConfig,
+  key: string,
+  connections: readonly ConnectionRecord[],
+): PauseWarning[] {
+  const matches = createNameMatcher(key);
+  const olderHosts = connections
+    .filter(({ followsPauses }) => !followsPauses)
+    .filter(({ consumers }) => consumers.some(({ destination }) => matches(destination)))
+    .map(nameHost);
+  const older = [...new Set(olderHosts)].map(
+    (host): PauseWarning => ({
+      kind: "older-client",
+      message:
+        `A consumer on ${host} still receives from ${key} at ${broker}. It is a client or ` +
+        "gateway older than 0.7, or a standalone bridge.",
+    }),
+  );
+  const mixed = listMixedQueues(connections, key).map(
+    ({ host, destinations }): PauseWarning => ({
+      kind: "other-queues",
+      message:
+        `A consumer on ${host} reads ${destinations.join(", ")} at ${broker} through one private ` +
+        `queue, so the pause of ${key} also holds back its other messages.`,
+    }),
+  );
+  return [...older, ...mixed];
+}
+
+function nameHost({ client, connection }: ConnectionRecord): string {
+  return client?.host ?? `connection ${connection}`;
+}

@@ -1,0 +1,36 @@
+/** Selects the pause that `resumeQueue` ends. */
+export interface ResumeRequest {
+  /** Limits the call to one broker, unless the queue has a home. @default every broker */
+  readonly broker?: string | undefined;
+  /** One queue. A bare name is a queue. */
+  readonly destination: string;
+}
+
+/** Describes the pause that `pauseQueue` starts. */
+export interface PauseRequest extends ResumeRequest {
+  /** Up to 200 characters, which `status` shows. @default the reason of a running pause */
+  readonly reason?: string | undefined;
+}
+
+/** An operator's pause of one queue at one broker. */
+export interface QueuePause {
+  readonly broker: string;
+  readonly destination: string;
+  readonly reason?: string;
+  /** When the pause began, in milliseconds since the epoch. */
+  readonly pausedAt: number;
+  /** The Lambda event source mappings that the pause has taken over, and that a resume enables. */
+  readonly eventSources: readonly { readonly uuid: string; readonly functionName: string }[];
+  readonly warnings: readonly PauseWarning[];
+}
+
+/** A consumer that a pause does not stop, or that it stops for other queues too. */
+export interface PauseWarning {
+  /**
+   * - `lambda`: an event source mapping is still enabled, or could not be read.
+   * - `bridge`, `older-client`, `plain-consumer`: this consumer ignores pauses.
+   * - `other-queues`: this consumer reads several queues through one private queue.
+   */
+  readonly kind: "lambda" | "bridge" | "older-client" | "plain-consumer" | "other-queues";
+  readonly message: string;
+}
