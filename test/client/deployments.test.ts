@@ -1,8 +1,11 @@
 import { describe, expect, test, vi } from "vitest";
 import { sleep } from "../../client/async/waiting.ts";
+import { transact } from "../../client/index.ts";
+import { exposeHost } from "../../client/transaction/host.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
 import { brokerId } from "../../core/ids.ts";
+import { createMemoryCommitStore } from "../../local/fake/commit-store.ts";
 import { settle } from "./failover/fake-regions.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "./fake-broker.ts";
 import { connectProtected } from "./standby/fake-standby.ts";
@@ -147,6 +150,30 @@ describe("a running consumer", () => {
     expect([broker.sentBodies, broker.queue.size]).toEqual([["m0"], 0]);
   });
 
+  test("receives from its private queue with a new visibility timeout", async () => {
+    const broker = new FakeBroker();
+    const receives = vi.spyOn(broker, "send");
+    await broker.connection.subscribe("prices", () => {});
+    const policy = { destination: "topic://>", visibilityTimeoutSeconds: 600 } as const;
+    broker.deploy({ destinationPolicies: [policy] });
+    await advance(minuteMs);
+    expect(receives.mock.lastCall?.[0].input).toMatchObject({ VisibilityTimeout: 600 });
+  });
+
+  test("is no longer denied once restrictConsumers is off", async () => {
+    const broker = new FakeBroker();
+    const denied = Object.assign(new Error("no"), { name: "AccessDeniedException" });
+    Object.assign(broker.context.stateStore, { write: () => Promise.reject(denied) });
+    broker.deploy({ deployment: { restrictConsumers: true } });
+    await advance(10_000);
+    await broker.connection.consume("jobs", () => {});
+    const ready = () => settle(broker.connection.ready({ timeout: 0 }));
+    await expect(ready()).rejects.toMatchObject({ code: "ACCESS_DENIED" });
+    broker.deploy({ deployment: {} });
+    await advance(2 * minuteMs);
+    await expect(ready()).rejects.toMatchObject({ code: "TIMEOUT" });
+  });
+
   const homes = [{ name: "a.fifo", home: brokerId("b"), routes: [] }];
   const existing = [{ destination: "queue://jobs", arn: "arn:aws:sqs:us-east-1:1:jobs" }] as const;
   const brokers = new FakeBroker().context.config.brokers.map((each) => ({ ...each, existing }));
@@ -195,4 +222,16 @@ test("a consumer that starts after an idle minute has the current policies", asy
   await settle(Promise.all([started, early]));
   expect(broker.events).toMatchObject([{ state: { consumers: [{ exclusive: true }] } }]);
   expect(broker.problemCodes).not.toContain("SUSPICIOUS_DESTINATION");
+});
+
+test("a transaction after an idle minute can send to a new destination", async () => {
+  const broker = new FakeBroker();
+  const store = createMemoryCommitStore(() => {});
+  const host = exposeHost({ context: broker.context, createStore: () => store });
+  const options = { table: "once", connection: { ...broker.connection, ...host } };
+  broker.deploy({ queues: ["new.fifo"] });
+  await advance(minuteMs);
+  broker.beforeRead = () => sleep(100);
+  await settle(transact((tx) => tx.send("new.fifo", "a"), options));
+  expect(broker.sentBodies).toEqual(["a"]);
 });
