@@ -11,7 +11,15 @@ vi.mock("../../../local/running-stack.ts", async (importOriginal) => {
   const { observeSdkCalls, observeStacks } = await import("./observer.ts");
   const { checkObservation } = await import("./recorder.ts");
   observeSdkCalls("application", checkObservation);
-  return { ...original, startStack: observeStacks(original.startStack, checkObservation) };
+  const startObserved = observeStacks(original.startStack, checkObservation);
+  const startStack: typeof startObserved = async (...args) => {
+    // On a busy machine, Vite can take a minute to load these. Their first invocation would do
+    // that while a client's timeout runs.
+    await import("../../../functions/control.entry.ts");
+    await import("../../../functions/dispatch.entry.ts");
+    return startObserved(...args);
+  };
+  return { ...original, startStack };
 });
 
 // The admin API runs as an operator, unless the test gives it a session.
