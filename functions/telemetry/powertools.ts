@@ -15,7 +15,7 @@ let localLogLevel: LogLevel | undefined;
  * Sets the log level of the brokers that run in this process. Powertools' variables still take
  * precedence. Setting those instead would also change the application's own loggers.
  */
-export function setLocalLogLevel(level: LogLevel): void {
+export function setLocalLogLevel(level: LogLevel | undefined): void {
   localLogLevel = level;
 }
 

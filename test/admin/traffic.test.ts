@@ -45,6 +45,7 @@ afterEach(() => void vi.useRealTimers());
 
 test("reads what the functions of one local network have counted", async () => {
   setLocalLogLevel("SILENT");
+  onTestFinished(() => setLocalLogLevel(undefined));
   const { address, metrics, stop } = await startServices(
     createLocalFunctions(),
     createEventSources(),
