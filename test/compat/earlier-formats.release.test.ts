@@ -1,7 +1,8 @@
 import { describe } from "vitest";
 import { latestVersion, listVersionsSince, releases } from "../support/release.ts";
 import { formatCommits } from "./support/fixtures.ts";
-import { testScenarioState } from "./support/scenario-suite.ts";
+import { testScenarioState, testScenarioStateOf } from "./support/scenario-suite.ts";
+import { scenariosOfFormat19 } from "./support/scenarios.ts";
 import { testLaterStoredState, testStoredState } from "./support/stored-state-suite.ts";
 
 describe("reading state in format 2", () => {
@@ -33,4 +34,11 @@ describe.for(versionsWithScenarios)("reading state that %s stored", (version) =>
   describe("in the formats of 0.1", () => testStoredState(releases[version]));
   describe("in the formats of 0.2", () => testLaterStoredState(releases[version]));
   describe("in the feature scenarios", () => testScenarioState(version));
+});
+
+describe("reading state in format 19", () => {
+  describe("in the formats of 0.1", () => testStoredState(formatCommits[19]));
+  describe("in the formats of 0.2", () => testLaterStoredState(formatCommits[19]));
+  describe("in the feature scenarios", () =>
+    testScenarioStateOf(formatCommits[19], scenariosOfFormat19));
 });

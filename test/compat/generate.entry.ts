@@ -16,7 +16,7 @@ import { readMetricNames } from "./support/metric-names.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
 import { synthesiseResources } from "./support/resources.ts";
 import { type Scenario, writeScenario } from "./support/scenario.ts";
-import { scenariosByVersion } from "./support/scenarios.ts";
+import { scenariosByVersion, scenariosOfFormat19 } from "./support/scenarios.ts";
 import { keysSince03 } from "./support/since-0.3/keys.ts";
 import { readMetricNamesSince03 } from "./support/since-0.3/metric-names.ts";
 import { keysSince04 } from "./support/since-0.4/keys.ts";
@@ -54,7 +54,7 @@ const generatorsByCommit: Record<string, Record<string, Generator>> = {
   [formatCommits[19]]: {
     state: generateReadableState,
     "later-state": generateReadableLaterState,
-    ...Object.fromEntries(scenariosByVersion["0.6"].map(toReadablePart)),
+    ...Object.fromEntries(scenariosOfFormat19.map(toReadablePart)),
   },
   [releases["0.6"]]: listPartsSince03("0.6"),
 };

@@ -45,3 +45,8 @@ export const scenariosByVersion: Record<Version, readonly Scenario[]> = {
   "0.5": [...since03, ...since04, ...since05],
   "0.6": [...since03, ...since04, ...since05, ...since06],
 };
+
+/** The commit of format 19 lacks a key that the `edition` scenario sets. */
+export const scenariosOfFormat19 = scenariosByVersion["0.6"].filter(
+  (scenario) => scenario !== editionScenario,
+);
