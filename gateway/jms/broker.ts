@@ -9,7 +9,7 @@ import type { Prefetchers } from "./consuming/prefetchers.ts";
 import type { SampleScheduler } from "./consuming/sample-scheduler.ts";
 import type { AddressMap } from "./destinations/address-map.ts";
 import type { NameChecker } from "./destinations/name-warnings.ts";
-import type { NewQueues } from "./destinations/new-queues.ts";
+import type { NewQueues } from "./new-queues.ts";
 import type { BatchGate } from "./sending/batch-gate.ts";
 import type { RecentSends } from "./sending/recent-sends.ts";
 import type { TopicNames } from "./sending/topic-names.ts";

@@ -13,11 +13,11 @@ import { Browser, type BrowserSink } from "./browser.ts";
 import { Consumer, type ConsumerSink, checkSubscriptionRights } from "./consumer.ts";
 import type { BrowserRequest, ConsumerRequest } from "./consumer-request.ts";
 import { resolveAddress } from "./destinations/addresses.ts";
+import { DroppedSends } from "./dropped-sends.ts";
 import { Outbox } from "./outbox.ts";
 import { checkDestination, type Sent, sendMessage } from "./producer.ts";
 import { Rights } from "./rights.ts";
 import type { ConnectionScope, Ending, Receiver } from "./scope.ts";
-import { DroppedSends } from "./sending/dropped-sends.ts";
 import { Transactions } from "./transactions.ts";
 
 export interface ConnectionOptions

@@ -10,8 +10,8 @@ import { toDestinationKey } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { isScheduleProperty } from "../../core/message/schedule-properties.ts";
 import { isRefusal, Refusal } from "../errors.ts";
+import { estimatePendingMemory } from "../memory.ts";
 import type { Broker } from "./broker.ts";
-import { estimatePendingMemory } from "./memory.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
 /** A connection gets no more room to send while this much memory waits for AWS. */

@@ -1,7 +1,7 @@
 import type { Broker } from "./broker.ts";
+import type { DroppedSends } from "./dropped-sends.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Rights } from "./rights.ts";
-import type { DroppedSends } from "./sending/dropped-sends.ts";
 import type { Transactions } from "./transactions.ts";
 
 /** What the producers and consumers of one connection share. */

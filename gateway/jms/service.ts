@@ -21,7 +21,7 @@ import { Prefetchers } from "./consuming/prefetchers.ts";
 import { createSampleScheduler } from "./consuming/sample-scheduler.ts";
 import { checkExists, createAddressMap, resolveAddress } from "./destinations/addresses.ts";
 import { createNameChecker, withOrderWarning } from "./destinations/name-warnings.ts";
-import { NewQueues } from "./destinations/new-queues.ts";
+import { NewQueues } from "./new-queues.ts";
 import { BatchGate } from "./sending/batch-gate.ts";
 import { createRepeatWarning } from "./sending/duplicate-ids.ts";
 import { RecentSends } from "./sending/recent-sends.ts";

@@ -10,7 +10,7 @@ import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
 import type { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { Prefetcher } from "./consuming/prefetcher.ts";
-import { HandOver, type Recipient } from "./sending/hand-over.ts";
+import { HandOver, type Recipient } from "./hand-over.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
 /** The messages from AWS that wait in the gateway for one temporary queue or subscriber. */

@@ -11,7 +11,7 @@ import {
 import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import type { Budget } from "../../budget.ts";
-import { estimateMessageMemory } from "../memory.ts";
+import { estimateMessageMemory } from "../../memory.ts";
 import { Overflow } from "./overflow.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 

@@ -13,7 +13,7 @@ import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
 import { Gatherer } from "../../gatherer.ts";
-import { estimateMessageMemory } from "../memory.ts";
+import { estimateMessageMemory } from "../../memory.ts";
 import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";

@@ -7,7 +7,6 @@ import {
 import { splitComposite } from "../../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
-import type { Broker } from "../broker.ts";
 
 const propertyName = "_AMQ_DUPL_ID";
 /** The client library's limit for a `deduplicationId`. */
@@ -22,7 +21,10 @@ export function readDuplicateId(options: GatewaySendOptions): string | undefined
   return id.length > maxIdLength ? sha256(id) : id || undefined;
 }
 
-export function canDeduplicate({ context }: Broker, destination: Destination): boolean {
+export function canDeduplicate(
+  { context }: { readonly context: ConnectionContext },
+  destination: Destination,
+): boolean {
   try {
     context.requireFeature("deduplication", "the deduplication of resent messages");
   } catch {
@@ -33,7 +35,9 @@ export function canDeduplicate({ context }: Broker, destination: Destination): b
 }
 
 /** Returns a function that reports the first destination that cannot obey `_AMQ_DUPL_ID`. */
-export function createRepeatWarning({ onProblem }: ConnectionContext): Broker["warnOfRepeats"] {
+export function createRepeatWarning({
+  onProblem,
+}: ConnectionContext): (destination: Destination) => void {
   let hasWarned = false;
   return (destination) => {
     if (hasWarned) return;

@@ -1,5 +1,5 @@
-import { type GatewaySendOptions, gatewayFields } from "../../client/internal.ts";
-import type { Message } from "../../core/message/message.ts";
+import { type GatewaySendOptions, gatewayFields } from "../client/internal.ts";
+import type { Message } from "../core/message/message.ts";
 
 /** The objects that represent and track one message, whatever its content. */
 const messageOverheadBytes = 1_024;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { toDestination } from "../../../../core/destination/destination.ts";
-import { NewQueues } from "../../../../gateway/jms/destinations/new-queues.ts";
-import { advance, FakeBroker, useFakeClock } from "../../../client/fake-broker.ts";
+import { toDestination } from "../../../core/destination/destination.ts";
+import { NewQueues } from "../../../gateway/jms/new-queues.ts";
+import { advance, FakeBroker, useFakeClock } from "../../client/fake-broker.ts";
 
 useFakeClock();
 

@@ -1,5 +1,5 @@
-import { describeFailure } from "../../../core/error-text.ts";
-import type { Broker } from "../broker.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import type { Broker } from "./broker.ts";
 
 /** A producer can repeat one mistake thousands of times in a second. */
 const reportDelayMs = 1_000;

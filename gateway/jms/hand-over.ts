@@ -7,15 +7,15 @@ import {
   sleep,
   TaskSet,
   toProducerMessage,
-} from "../../../client/internal.ts";
-import { toDestinationKey } from "../../../core/destination/destination.ts";
-import { encodeDirect } from "../../../core/message/encode/encode.ts";
-import type { Message } from "../../../core/message/message.ts";
-import type { Budget } from "../../budget.ts";
-import type { Prefetcher } from "../consuming/prefetcher.ts";
-import { RecentMap } from "../consuming/recent-map.ts";
+} from "../../client/internal.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import { encodeDirect } from "../../core/message/encode/encode.ts";
+import type { Message } from "../../core/message/message.ts";
+import type { Budget } from "../budget.ts";
 import { estimateMessageMemory } from "../memory.ts";
-import type { Outgoing } from "./outgoing.ts";
+import type { Prefetcher } from "./consuming/prefetcher.ts";
+import { RecentMap } from "./consuming/recent-map.ts";
+import type { Outgoing } from "./sending/outgoing.ts";
 
 /** A temporary queue, or a subscriber to a temporary topic. */
 export interface Recipient {

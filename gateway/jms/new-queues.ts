@@ -1,9 +1,9 @@
-import { type ConnectionContext, waitUntil, withDeadline } from "../../../client/internal.ts";
-import { canAutoCreate } from "../../../core/config/auto-create.ts";
-import { splitComposite } from "../../../core/destination/composite.ts";
-import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
-import { RecentMap } from "../consuming/recent-map.ts";
-import { readView } from "./route-warnings.ts";
+import { type ConnectionContext, waitUntil, withDeadline } from "../../client/internal.ts";
+import { canAutoCreate } from "../../core/config/auto-create.ts";
+import { splitComposite } from "../../core/destination/composite.ts";
+import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { RecentMap } from "./consuming/recent-map.ts";
+import { readView } from "./destinations/route-warnings.ts";
 
 const maxWaitMs = 5_000;
 const checkIntervalMs = 200;
