@@ -5,4 +5,5 @@ export function setup(): void {
   prepareJava();
   prepareGatewayClients();
   buildProject("stomp");
+  buildProject("programs");
 }

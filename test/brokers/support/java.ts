@@ -19,6 +19,7 @@ type JavaProject =
   | "openwire511"
   | "peer"
   | "peer5"
+  | "programs"
   | "spring"
   | "spring-openwire"
   | "stomp";

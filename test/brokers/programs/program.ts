@@ -1,0 +1,114 @@
+export type Mode = "auto" | "dups-ok" | "client" | "individual" | "transacted";
+
+/** The first word is the kind. On the broker, the name also ends in the program's name. */
+export type Destination = `${"queue" | "ordered" | "topic"}.${string}`;
+
+/** A transacted listener sends one message to this queue for each delivery. */
+export const outputQueue = "queue.out";
+
+export interface Settings {
+  readonly client: "activemq-client" | "qpid-jms";
+  readonly gatewayCount: number;
+  /** The limit of every client, and of the destinations' redelivery policy if they have one. */
+  readonly maxRedeliveries: number;
+  readonly hasRedeliveryPolicy: boolean;
+}
+
+/** One thread runs the steps in order, while the listeners run on their own threads. */
+export interface Program extends Settings {
+  readonly seed: number;
+  readonly destinations: readonly Destination[];
+  readonly steps: readonly Step[];
+}
+
+export interface Connect {
+  readonly type: "connect";
+  readonly connection: string;
+  readonly gateway: number;
+  readonly prefetch: number;
+  readonly usesFailover?: boolean;
+  readonly sendsAsync?: boolean;
+  readonly clientId?: string;
+}
+
+export interface OpenConsumer {
+  readonly type: "openConsumer";
+  readonly session: string;
+  readonly consumer: string;
+  readonly destination: Destination;
+  readonly durableName?: string;
+  readonly hasListener?: boolean;
+}
+
+export interface Send {
+  readonly type: "send";
+  readonly session: string;
+  readonly destination: Destination;
+  /** Unique in the program. Every message is persistent. */
+  readonly message: string;
+  /** Listeners fail this many deliveries of the message. */
+  readonly failureCount?: number;
+  readonly group?: string;
+}
+
+export type Step =
+  | Connect
+  | OpenConsumer
+  | Send
+  | {
+      readonly type: "openSession";
+      readonly connection: string;
+      readonly session: string;
+      readonly mode: Mode;
+    }
+  | { readonly type: "receive"; readonly consumer: string; readonly waitMs: number }
+  | { readonly type: "browse"; readonly session: string; readonly destination: Destination }
+  | {
+      readonly type: "acknowledge" | "recover" | "commit" | "rollback" | "closeSession";
+      readonly session: string;
+    }
+  | { readonly type: "closeConsumer"; readonly consumer: string }
+  | { readonly type: "closeConnection"; readonly connection: string }
+  /** The next steps run during the delay, so the cut can interrupt one of them. */
+  | { readonly type: "cut"; readonly connection: string; readonly delayMs: number }
+  | { readonly type: "pause"; readonly waitMs: number }
+  /** The program's own consumers have had their time. New ones now read what is left. */
+  | { readonly type: "drain" };
+
+interface StepResult {
+  /** The length of the history when the step ended. Missing while it runs. */
+  readonly endIndex?: number;
+  readonly error?: string;
+  /** A receive found no message. */
+  readonly isEmpty?: boolean;
+  /** What an acknowledgement was called on. Missing if the session held no message. */
+  readonly consumer?: string;
+  readonly message?: string;
+}
+
+export interface Deliver {
+  readonly type: "deliver";
+  readonly consumer: string;
+  readonly message: string;
+  /** The JMSXDeliveryCount. */
+  readonly count: number;
+  /** The listener throws, or calls `recover` or `rollback`. */
+  readonly fails?: boolean;
+}
+
+/** A history lists steps in the order in which they started. */
+export type HistoryEvent = (
+  | Step
+  | Deliver
+  | { readonly type: "deadLetter"; readonly message: string }
+) &
+  StepResult & { readonly atMs?: number };
+
+export function isTopic(destination: Destination): boolean {
+  return destination.startsWith("topic.");
+}
+
+/** The last part of the names of the program's destinations. */
+export function getProgramName({ seed }: Program): string {
+  return `p${seed}`;
+}

@@ -1,0 +1,24 @@
+import { describe, test } from "vitest";
+import { runBatch } from "./batch.ts";
+
+/** A seed repeats the program but not its timing, so each of the first three faults has two seeds. */
+const sampleSeeds = [
+  // A send vanished when its transaction also browsed.
+  ...[103, 495],
+  // A connection's close failed the messages that an idle consumer had prefetched.
+  ...[141, 255],
+  // Each prefetch at the other gateway counted as a delivery.
+  ...[67, 95],
+  // Qpid JMS, cuts, FIFO queues, topics and durable subscriptions.
+  ...[5, 13, 24, 31, 32, 34],
+];
+
+describe.concurrent("the sample of generated JMS programs", { timeout: 600_000 }, () => {
+  test.for(["activemq", "gateway"] as const)("breaks no rule on %s", async (target, { expect }) => {
+    const results = await runBatch({ target, seeds: sampleSeeds, concurrency: sampleSeeds.length });
+
+    const broken = results.filter(({ violations }) => violations.length > 0);
+    expect(broken.map(({ trace }) => trace).join("\n\n")).toBe("");
+    expect(results.filter(({ deliveryCount }) => deliveryCount === 0)).toEqual([]);
+  });
+});

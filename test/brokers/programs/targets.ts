@@ -1,0 +1,85 @@
+import { createGateway } from "../../../gateway/index.ts";
+import { startNetwork } from "../../../local/network.ts";
+import { startBroker } from "../support/broker.ts";
+import { getProgramName, outputQueue, type Program } from "./program.ts";
+import { gatewayRules, jmsRules } from "./rules.ts";
+
+/** What the programs connect to. */
+export interface Target {
+  readonly gatewayCount: number;
+  readonly rules: typeof jmsRules;
+  /** For each client, the port of each gateway. */
+  readonly ports: Readonly<Record<Program["client"], readonly number[]>>;
+  /** What the gateways have logged. */
+  readonly problems: readonly string[];
+  stop(): Promise<void>;
+}
+
+export const targets = { activemq: startActiveMq, gateway: startGateways };
+
+async function startActiveMq(): Promise<Target> {
+  const { jmsPort, amqpPort, stop } = await startBroker("classic");
+  const ports = { "activemq-client": [jmsPort], "qpid-jms": [amqpPort] };
+  return { gatewayCount: 0, rules: jmsRules, ports, problems: [], stop };
+}
+
+/** Starts two gateways of one broker, which declares the destinations of these programs. */
+async function startGateways(programs: readonly Program[]): Promise<Target> {
+  const declared = programs.flatMap(listNames);
+  const us = {
+    region: "us-east-1",
+    subscriptionGrace: 0,
+    queues: declared.filter((name) => !name.startsWith("topic.")),
+    topics: declared.filter((name) => name.startsWith("topic.")),
+    destinationPolicies: programs.flatMap(listPolicies),
+  };
+  const network = await startNetwork({ network: "programs", brokers: { us } });
+  await network.waitForRouting();
+  const problems: string[] = [];
+  const gateways = await Promise.all(
+    [0, 1].map((index) =>
+      createGateway({
+        network: "programs",
+        broker: "us",
+        env: network.environmentFor(us.region),
+        port: 0,
+        openwirePort: 0,
+        fifo: ["queue://ordered.>"],
+        drainTimeoutMs: 0,
+        onProblem: ({ message }) => problems.push(`gateway ${index}: ${message}`),
+      }),
+    ),
+  );
+  return {
+    gatewayCount: gateways.length,
+    rules: gatewayRules,
+    ports: {
+      "activemq-client": gateways.map(({ openwirePort }) => openwirePort ?? 0),
+      "qpid-jms": gateways.map(({ port }) => port),
+    },
+    problems,
+    async stop() {
+      await Promise.all(gateways.map((gateway) => gateway.close()));
+      await network.stop();
+    },
+  };
+}
+
+function listNames(program: Program): string[] {
+  return [...program.destinations, outputQueue].map((destination) => {
+    const name = `${destination}.${getProgramName(program)}`;
+    return destination.startsWith("ordered.") ? `${name}.fifo` : name;
+  });
+}
+
+function listPolicies(program: Program) {
+  if (!program.hasRedeliveryPolicy) return [];
+  const redeliveryPolicy = {
+    maximumRedeliveries: program.maxRedeliveries,
+    initialRedeliveryDelay: 0,
+  };
+  return listNames(program).map((name) => ({
+    destination: `${name.startsWith("topic.") ? "topic" : "queue"}://${name}`,
+    redeliveryPolicy,
+  }));
+}
