@@ -148,6 +148,7 @@ export class ProgramRun {
   }
 
   async #perform(step: Step): Promise<void> {
+    if (step.type === "openConsumer") await this.#target.catchUp();
     if (step.type === "cut") this.#cuts.push(this.#cut(step));
     else if (step.type === "connect")
       await this.#retry({ ...step, url: await this.#createUrl(step) });

@@ -1,8 +1,12 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { GetQueueAttributesCommand, ListQueuesCommand, type SQSClient } from "@aws-sdk/client-sqs";
 import { createGateway } from "../../../gateway/index.ts";
 import { startNetwork } from "../../../local/network.ts";
 import { startBroker } from "../support/broker.ts";
 import { getProgramName, outputQueue, type Program } from "./program.ts";
 import { gatewayRules, jmsRules } from "./rules.ts";
+
+const maxControlBacklog = 3;
 
 /** What the programs connect to. */
 export interface Target {
@@ -12,6 +16,8 @@ export interface Target {
   readonly ports: Readonly<Record<Program["client"], readonly number[]>>;
   /** What the gateways have logged. */
   readonly problems: readonly string[];
+  /** Resolves when the broker can take another consumer. */
+  catchUp(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -20,7 +26,7 @@ export const targets = { activemq: startActiveMq, gateway: startGateways };
 async function startActiveMq(): Promise<Target> {
   const { jmsPort, amqpPort, stop } = await startBroker("classic");
   const ports = { "activemq-client": [jmsPort], "qpid-jms": [amqpPort] };
-  return { gatewayCount: 0, rules: jmsRules, ports, problems: [], stop };
+  return { gatewayCount: 0, rules: jmsRules, ports, problems: [], catchUp: async () => {}, stop };
 }
 
 /** Starts two gateways of one broker, which declares the destinations of these programs. */
@@ -58,10 +64,30 @@ async function startGateways(programs: readonly Program[]): Promise<Target> {
       "qpid-jms": gateways.map(({ port }) => port),
     },
     problems,
+    catchUp: await watchControlQueue(network.clientsFor(us.region).sqs),
     async stop() {
       await Promise.all(gateways.map((gateway) => gateway.close()));
       await network.stop();
     },
+  };
+}
+
+/**
+ * Every consumer that opens or closes is an event for control, which shares this process. On a busy
+ * machine, the programs could otherwise build a backlog that delays subscriptions for minutes.
+ */
+async function watchControlQueue(sqs: SQSClient): Promise<() => Promise<void>> {
+  const { QueueUrls = [] } = await sqs.send(new ListQueuesCommand({}));
+  const input = {
+    QueueUrl: QueueUrls.find((url) => url.endsWith("control")),
+    AttributeNames: ["ApproximateNumberOfMessages" as const],
+  };
+  return async () => {
+    for (;;) {
+      const { Attributes } = await sqs.send(new GetQueueAttributesCommand(input));
+      if (Number(Attributes?.ApproximateNumberOfMessages) < maxControlBacklog) return;
+      await sleep(1_000);
+    }
   };
 }
 
