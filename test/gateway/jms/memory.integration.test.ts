@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { withResolvers } from "../../../core/with-resolvers.ts";
+import type { Broker } from "../../../gateway/jms/broker.ts";
 import { numbered } from "../../client/fake-broker.ts";
 import { soon, startGateway } from "./fake-gateway.ts";
 import { settle } from "./jms-client.ts";
@@ -24,6 +25,14 @@ test("a consumer gets one message at a time while others hold the gateway's budg
   expect(broker.receiveCounts.size).toBe(5);
   for (const received of slow.received) await settle(received, "accept");
   await consumer.take(4);
+});
+
+test("tiny messages that a consumer holds count with their memory", async () => {
+  const { broker, client, service } = await startGateway();
+  const budget = (service.broker as Broker).budgets.deliveries;
+  broker.enqueue(numbered(20));
+  await (await client.createConsumer("orders")).take(20);
+  expect(budget.maxBytes - budget.freeBytes).toBeGreaterThan(20 * 1_024);
 });
 
 test("the transactions of all connections share a budget", async () => {

@@ -76,6 +76,18 @@ test("the command serves metrics, reloads TLS, and waits for an acknowledgement 
   expect(stdout).toContain('"acknowledgedCount":1');
 });
 
+test("a client cannot write lines of the log", async () => {
+  const logged = Promise.withResolvers<string>();
+  const onProblem = ({ message }: Error) => message.includes("forged") && logged.resolve(message);
+  await using gateway = await createGateway({ ...getBroker(), port: 0, onProblem });
+  const { connection } = await connectClient(gateway.port, { container_id: "a\nforged" });
+  const sender = connection.open_sender({ target: {}, snd_settle_mode: 1 } as never);
+  sender.on("sender_error", () => {});
+  await once(sender, "sendable");
+  sender.send({ body: "has no address" });
+  expect(await logged.promise).toContain(String.raw`a\u000aforged`);
+});
+
 test("fails to start for a missing broker or a port in use", async () => {
   await expect(createGateway({ ...getBroker(), broker: "eu", port: 0 })).rejects.toMatchObject({
     code: "BROKER_NOT_FOUND",
