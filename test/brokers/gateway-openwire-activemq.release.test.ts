@@ -43,3 +43,17 @@ test("keeps delivering to a subscriber in DUPS_OK_ACKNOWLEDGE", options, async (
 
   expect(await client.run("lazySubscriber", url)).toEqual([160]);
 });
+
+test.for(["ActiveMQ", "the gateway"])(
+  "%s redelivers a topic message when a slow listener throws with a backlog",
+  options,
+  async (target) => {
+    const activeMq = target === "ActiveMQ" ? await startActiveMq() : undefined;
+    onTestFinished(() => activeMq?.stop());
+    const client = await startScenarioRunner(6);
+    onTestFinished(() => client.stop());
+
+    const url = activeMq?.url ?? (await startGateway());
+    expect(await client.run("slowSubscriberThrows", url)).toEqual(["first#1", "first#2"]);
+  },
+);

@@ -12,6 +12,7 @@ public class ScenarioRunner {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final List<Class<? extends Scenario>> GROUPS = new ArrayList<>(List.of(
       DeliveryScenarios.class,
+      RedeliveryScenarios.class,
       DestinationScenarios.class,
       ConnectionScenarios.class,
       SendingScenarios.class,

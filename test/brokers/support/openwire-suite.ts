@@ -15,6 +15,10 @@ import { differences, sameResults } from "./openwire-scenarios.ts";
 import { emojiSamples, samples } from "./samples.ts";
 
 const options = { timeout: 240_000 };
+const limitedQueues = {
+  destination: "queue://limited.>",
+  redeliveryPolicy: { maximumRedeliveries: 2, initialRedeliveryDelay: 0 },
+};
 
 /**
  * Defines the tests for one version of activemq-client. Only client 6 also runs on ActiveMQ 6,
@@ -23,29 +27,34 @@ const options = { timeout: 240_000 };
 export function testOpenWireClient(version: 5 | 6): void {
   let network: EmbeddedNetwork;
   let gateway: SpanMqGateway;
+  let other: SpanMqGateway;
   let secured: SpanMqGateway;
   let activeMq: Awaited<ReturnType<typeof startActiveMq>> | undefined;
   let client: ScenarioRunner;
 
   beforeAll(async () => {
     [network, activeMq, client] = await Promise.all([
-      startOneRegion(),
+      startOneRegion({ destinationPolicies: [limitedQueues] }),
       version === 6 ? startActiveMq() : undefined,
       startScenarioRunner(version),
     ]);
     gateway = await startOpenWireGateway(network, { limits: { handshakeTimeoutMs: 10_000 } });
+    other = await startOpenWireGateway(network);
     const users = [login, { username: "reader", password: login.password, consume: [">"] }];
     secured = await startOpenWireGateway(network, { users, tls: readServerIdentity() });
   });
 
   afterAll(async () => {
     await Promise.all([client?.stop(), activeMq?.stop()]);
-    await Promise.all([gateway?.close(), secured?.close()]);
+    await Promise.all([gateway?.close(), other?.close(), secured?.close()]);
     await network?.stop();
   });
 
   const onGateway = (scenario: string, settings?: object) =>
-    client.run(scenario, `failover:(${gateway.openwireUrl})`, settings);
+    client.run(scenario, `failover:(${gateway.openwireUrl})`, {
+      otherUrl: other.openwireUrl,
+      ...settings,
+    });
   const onActiveMq = (scenario: string, settings?: object) =>
     client.run(scenario, `failover:(${activeMq?.url})`, settings);
 
