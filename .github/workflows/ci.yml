@@ -67,6 +67,7 @@ jobs:
           - simulation-2
           - outages
           - bank
+          - programs
     steps:
       - uses: actions/checkout@v4
         with:
