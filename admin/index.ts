@@ -31,6 +31,9 @@ export type {
   DestinationPage,
   DestinationQuery,
   DurableInfo,
+  GatewayClient,
+  GatewayClients,
+  Stall,
 } from "./types/destinations.ts";
 export type { DoctorCheck, DoctorFinding, DoctorOptions, DoctorReport } from "./types/doctor.ts";
 export type { MoveDurableRequest, MoveDurableResult } from "./types/durables.ts";

@@ -3,6 +3,7 @@ import { invalidArgument } from "../../client/internal.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
 import type { AdminNetwork } from "../brokers/network.ts";
 import { purgeQueue } from "../brokers/queues.ts";
+import { hasId } from "../messages/ids.ts";
 import { createJournal, describeReceiptFailure, sendReceipts } from "../messages/receipts.ts";
 import { purgeProtected } from "../queues/purge-protected.ts";
 import type { DeleteDeadLettersRequest, DeleteDeadLettersResult } from "../types/deletions.ts";
@@ -53,7 +54,8 @@ export async function deleteDeadLetters(
       const undeleted = await scan.delete(selected.map(({ record }) => record));
       for (const { record, letter } of selected) {
         (undeleted.includes(record) ? failed : deleted).push(letter);
-        missing.delete(sqsIds ? record.id : letter.id);
+        if (sqsIds) missing.delete(record.id);
+        else for (const id of missing) if (hasId(letter, id)) missing.delete(id);
       }
       if (isDone()) break;
     }

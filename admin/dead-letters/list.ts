@@ -21,6 +21,7 @@ import { createNameMatcher } from "../brokers/names.ts";
 import type { AdminNetwork } from "../brokers/network.ts";
 import { getSqsClient } from "../brokers/queues.ts";
 import { decodeMessage, toAdminMessage } from "../messages/decode.ts";
+import { hasId } from "../messages/ids.ts";
 import { toLargeBody, withBodyStarts } from "../messages/large-body.ts";
 import type { RemovedMessage } from "../messages/receipts.ts";
 import { QueueScan, type ScannedRecord } from "../messages/scan.ts";
@@ -96,7 +97,7 @@ export function createDeadLetterFilter({
 }: DeadLetterRequest): (letter: DeadLetter) => boolean {
   const matchesName = createNameMatcher(destination);
   return (letter) =>
-    (ids === undefined || ids.includes(letter.id)) &&
+    (ids === undefined || ids.some((id) => hasId(letter, id))) &&
     (sqsIds === undefined || sqsIds.includes(letter.sqsId ?? "")) &&
     (reason === undefined || reason === letter.reason) &&
     matchesName(letter.originalDestination ?? "");

@@ -7,6 +7,7 @@ import { getDeliveryLimit } from "../../core/config/redelivery.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { type DurableKey, formatSubscriptionName } from "../../core/destination/durable-queue.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
+import type { ConsumerStall, Stall } from "../../core/presence/activity.ts";
 import {
   buildClientPresence,
   buildDeclaredPresence,
@@ -229,12 +230,13 @@ function findBridgeQueue({ jmsBridges = [] }: BrokerConfig, key: DurableKey): st
 
 function describeClient(
   config: BrokerConfig,
-  { connection, client, refused, failures, stopped }: ConnectionRecord,
+  { connection, client, refused, failures, stopped, stalls, gatewayClients }: ConnectionRecord,
   spec: ConsumerSpec,
 ): ConsumerInfo {
   const rejection = refused?.find(({ consumer }) => consumer === spec.id);
   const stop = stopped?.find(({ consumer }) => consumer === spec.id);
   const failure = failures?.find(({ consumer }) => consumer === spec.id);
+  const stall = stalls?.find(({ consumer }) => consumer === spec.id);
   const failing = failure && {
     messageId: failure.messageId,
     deliveryCount: failure.deliveryCount,
@@ -256,7 +258,13 @@ function describeClient(
     ...(rejection && { rejected: rejection.why }),
     ...(stop && { stopped: stop.state }),
     ...(failing && { failing }),
+    ...(stall && { stalled: withoutConsumer(stall) }),
+    ...(gatewayClients && { gatewayClients }),
   };
+}
+
+function withoutConsumer({ consumer: _consumer, ...stall }: ConsumerStall): Stall {
+  return stall;
 }
 
 function describePresence(

@@ -1,13 +1,17 @@
+import { sha256 } from "../../aws/crypto/keys.ts";
+import { toResendId } from "../../aws/crypto/resend-id.ts";
 import { invalidArgument, requireOptions } from "../../client/internal.ts";
 import { isDirectQueue } from "../../core/config/direct.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
+import { deriveMessageId } from "../../core/message/deduplication.ts";
 import type { ScheduledRecord } from "../../core/model/scheduled.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { type AdminNetwork, readBrokers, withTimeout } from "../brokers/network.ts";
 import { formatFailureCause } from "../dead-letters/cause.ts";
 import { scanDeadLetters } from "../dead-letters/list.ts";
 import { readDeadLetterQueues } from "../dead-letters/queues.ts";
+import { hasId, isJmsProducerId, unwrapId } from "../messages/ids.ts";
 import { withBodyStarts } from "../messages/large-body.ts";
 import { readMarker, searchScheduled } from "../scheduled/search.ts";
 import type {
@@ -27,29 +31,43 @@ const maxRead = 1_000;
 
 const maxRows = 80_000;
 
+const producerIdGap: HistoryGap = {
+  code: "producer-id",
+  message:
+    "SpanMQ did not assign this id. Routing records hold a producer's JMSMessageID only if it " +
+    "sent with a failover: URL, and otherwise only a dead letter holds it. A message that was " +
+    "delivered, is waiting or is scheduled then has no record under this id.",
+};
+
 /** Collects what each broker has recorded about one message, and lists what stays unknown. */
 export async function readMessageHistory(
   network: AdminNetwork,
   request: MessageHistoryRequest,
 ): Promise<MessageHistory> {
   requireOptions("whyMessage", request);
-  const { id, signal } = request;
-  if (typeof id !== "string" || id.trim() === "")
+  const { id: shownId, signal } = request;
+  const id = typeof shownId === "string" ? unwrapId(shownId) : "";
+  if (id === "")
     throw invalidArgument("the message id is missing: pass the id that send or publish returned");
   const destination = parseOneDestination(request.destination);
-  const subject = { id: id.trim(), destination, signal };
+  const subject = { shownId, id: toStoredId(id, destination), destination, signal };
   // Only opening a broker has a time limit, because a scan must release the messages that it hides.
   const { items, unreachable } = await readBrokers(network, {}, async (broker) => [broker]);
   const read = await Promise.all(items.map((broker) => readBroker(network, broker, subject)));
   const brokers = read.map((history) => confirmLinkSends(history, read));
-  const unknown = listGaps(items, brokers, destination);
+  const unknown = listGaps(items, brokers, destination, id);
   return {
     destination: toDestinationKey(destination),
-    id: subject.id,
+    id,
     brokers,
     unknown,
     unreachable,
   };
+}
+
+/** Only for a `failover:` producer does the stored id follow from the id that the producer chose. */
+function toStoredId(id: string, destination: Destination): string {
+  return isJmsProducerId(id) ? deriveMessageId(destination, toResendId(id), sha256) : id;
 }
 
 /** Reports an unreadable store as a gap, and still reads the other stores. */
@@ -100,6 +118,7 @@ function listGaps(
   brokers: readonly AdminBroker[],
   histories: readonly BrokerHistory[],
   destination: Destination,
+  id: string,
 ): HistoryGap[] {
   const gaps: HistoryGap[] = [
     {
@@ -107,12 +126,16 @@ function listGaps(
       message: "Brokers do not record whether a consumer has received or handled a message.",
     },
   ];
-  if (histories.some(({ findings }) => findings.length === 0))
+  const codes = histories.flatMap(({ findings }) => findings.map(({ code }) => code));
+  if (!mayBeStoredId(id) && codes.every((code) => code === "dead-lettered"))
+    gaps.push(producerIdGap);
+  else if (histories.some(({ findings }) => findings.length === 0))
     gaps.push({
       code: "no-record",
       message:
         "A broker can have no record of a message that reached it. The message may wait to be " +
-        "routed, be due within 15 minutes, have been dropped, or be over 15 days old.",
+        "routed, be due within 15 minutes, have been dropped, or be over 15 days old. " +
+        "Only dead letters hold an id that an AMQP producer chose.",
       command: ["why", toDestinationKey(destination)],
     });
   if (destination.kind === "topic")
@@ -131,17 +154,22 @@ function listGaps(
   return gaps;
 }
 
+/** Each id that SpanMQ assigns contains a UUID or a hash. */
+function mayBeStoredId(id: string): boolean {
+  return !isJmsProducerId(id) && /[0-9a-f]{8}/.test(id);
+}
+
 async function readDeadLetters(
   network: AdminNetwork,
   broker: AdminBroker,
-  { id, signal }: Subject,
+  { shownId, signal }: Subject,
 ): Promise<Evidence> {
   const queues = await readDeadLetterQueues(broker);
   const { letters, readCounts } = await scanDeadLetters(
     broker,
     queues.filter(({ messages }) => messages > 0),
     {
-      matches: (letter) => letter.id === id || letter.originalId === id,
+      matches: (letter) => hasId(letter, shownId) || letter.originalId === unwrapId(shownId),
       limit: Number.POSITIVE_INFINITY,
       maxRead,
       signal,
@@ -153,7 +181,7 @@ async function readDeadLetters(
     const count = readCounts.get(arn) ?? 0;
     if (count >= messages) return [];
     const message = `Only ${count} of about ${messages} dead letters in ${queue} were searched.`;
-    return [{ code: "search-incomplete", message, command: toShowCommand(at, queue, id) }];
+    return [{ code: "search-incomplete", message, command: toShowCommand(at, queue, shownId) }];
   });
   return {
     findings: (await withBodyStarts(network, broker, letters)).map(describeLetter),

@@ -14,6 +14,7 @@ import type { Cancellation } from "../../core/ports/cancellations.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { createNameMatcher, parseFilters } from "../brokers/names.ts";
 import { type AdminNetwork, readBrokers } from "../brokers/network.ts";
+import { isJmsProducerId, unwrapId } from "../messages/ids.ts";
 import { createJournal } from "../messages/receipts.ts";
 import type { CancelScheduledRequest, ScheduledInfo } from "../types/scheduled.ts";
 import type { Listing } from "../types/status.ts";
@@ -31,8 +32,9 @@ const tooOldText =
  */
 export async function cancelScheduled(
   network: AdminNetwork,
-  request: CancelScheduledRequest = {},
+  given: CancelScheduledRequest = {},
 ): Promise<Listing<ScheduledInfo>> {
+  const request = Array.isArray(given.ids) ? { ...given, ids: given.ids.map(toStoredId) } : given;
   const at = Date.now();
   const matches = createRequestMatcher(request);
   const markers = listMarkers(request, at);
@@ -79,11 +81,21 @@ export async function cancelScheduled(
   };
 }
 
+/** A marker for a producer's own id would cancel nothing. */
+function toStoredId(shown: string): string {
+  const id = typeof shown === "string" ? unwrapId(shown) : shown;
+  checkMessageId(id);
+  if (!isJmsProducerId(id)) return id;
+  throw invalidArgument(
+    `nothing was cancelled, because scheduled messages are not stored under a producer's ` +
+      `JMSMessageID, such as ${id}: pass the id that "spanmq scheduled list" shows`,
+  );
+}
+
 function listMarkers(
   { ids = [], destination }: CancelScheduledRequest,
   at: number,
 ): Cancellation[] {
-  for (const id of ids) checkMessageId(id);
   const destinations =
     destination === undefined ? [undefined] : parseFilters(destination).flatMap(splitComposite);
   return ids.flatMap((id) => destinations.map((each) => ({ id, destination: each, at })));

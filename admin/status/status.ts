@@ -35,6 +35,7 @@ import { findRoutingBacklogs, isCatchingUp, readInputQueues } from "./catching-u
 import { readFaults } from "./faults.ts";
 import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
+import { findStalls } from "./stalls.ts";
 
 interface Contents extends Omit<BrokerReport, "links" | "bridges" | "faults"> {
   readonly schedule: ScheduleReport;
@@ -86,11 +87,13 @@ export async function readStatus(
   const standbys = mergeStandbyReports(standbyReports);
   const directQueues = reports.flatMap((report) => report.directQueues);
   const homes = listHomes(reports);
-  const notices = reports.flatMap((report) => report.notices);
   const pauses = reports.flatMap((report) => report.pauses);
+  const stalls = findStalls(reports);
+  const notices = [...reports.flatMap((report) => report.notices), ...stalls.notices];
   const problems = [
     ...findPauseProblems(pauses, checkedAt),
     ...findProblems(reports, unreachable, checkedAt, homes),
+    ...stalls.problems,
     ...findHomeProblems(reports, checkedAt),
     ...reports.flatMap(({ schedule }) => schedule.problems),
     ...reports.flatMap(({ refusals }) => refusals),

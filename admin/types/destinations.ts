@@ -1,4 +1,7 @@
+import type { GatewayClients, Stall } from "../../core/presence/activity.ts";
 import type { BrokerFilter, Depth, Listing } from "./status.ts";
+
+export type { GatewayClient, GatewayClients, Stall } from "../../core/presence/activity.ts";
 
 /** Filters `listDestinations`, and selects a page. */
 export interface DestinationQuery extends BrokerFilter {
@@ -94,6 +97,8 @@ export interface ConsumerInfo {
   readonly host?: string;
   /** The connection's `clientName`, or else its host. A broker before 0.5 knows only the host. */
   readonly name?: string;
+  /** For a gateway's consumer: the applications behind it, as of its last heartbeat. */
+  readonly gatewayClients?: GatewayClients;
   /** How many consumers it counts as in load balancing. */
   readonly count: number;
   /** Consumers with a higher priority are served first. */
@@ -110,6 +115,8 @@ export interface ConsumerInfo {
   readonly getsNothingFrom?: readonly string[];
   /** Set while a consumer receives nothing, although it is still registered. */
   readonly stopped?: "paused" | "closing" | "disabled";
+  /** Set while a handler runs, or a gateway's client holds a message, for a long time. */
+  readonly stalled?: Stall;
   /** Set while a client's handler keeps failing on a message. */
   readonly failing?: {
     readonly messageId: string;

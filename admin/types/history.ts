@@ -5,7 +5,7 @@ import type { UnreachableBroker } from "./status.ts";
 export interface MessageHistoryRequest {
   /** The queue or topic that the message was sent to. A bare name is a queue. */
   readonly destination: string;
-  /** The id that `send` or `publish` returned. */
+  /** The id that `send` or `publish` returned, or a JMSMessageID from an application's log. */
   readonly id: string;
   /** Ends the scan of dead letters. */
   readonly signal?: AbortSignal | undefined;
@@ -14,6 +14,7 @@ export interface MessageHistoryRequest {
 /** What the brokers have recorded about one message. A missing record proves nothing. */
 export interface MessageHistory {
   readonly destination: string;
+  /** The requested id, without what a consumer's protocol has added to it. */
   readonly id: string;
   readonly brokers: readonly BrokerHistory[];
   /** What no broker's records can show. */
@@ -57,6 +58,7 @@ export interface HistoryGap {
   readonly code:
     | "consumption"
     | "no-record"
+    | "producer-id"
     | "direct"
     | "topic"
     | "unaudited"

@@ -98,7 +98,7 @@ export interface DeadLetterRequest {
   readonly broker: string;
   /** The `queue` of a listed dead-letter queue, or an SQS ARN. @default all that hold messages */
   readonly queue?: string | undefined;
-  /** Only the dead letters with these ids. */
+  /** Only the dead letters with these ids. Each can also be a JMSMessageID from a log. */
   readonly ids?: readonly string[] | undefined;
   /** Only the dead letters with these `sqsId`s. */
   readonly sqsIds?: readonly string[] | undefined;

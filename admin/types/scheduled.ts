@@ -29,6 +29,6 @@ export interface ScheduledQuery extends BrokerFilter {
 
 /** Needs `ids`, `destination` or both. A message must match all that are given. */
 export interface CancelScheduledRequest extends Omit<ScheduledQuery, "limit" | "withMessages"> {
-  /** The ids that `send` or `publish` returned. */
+  /** The ids that `send` or `publish` returned, also as a JMS consumer shows them. */
   readonly ids?: readonly string[] | undefined;
 }

@@ -60,8 +60,8 @@ export interface NetworkStatus {
   readonly healthy: boolean;
   readonly problems: readonly Problem[];
   /**
-   * Warnings that usually pass by themselves, such as a backlog that delays routing. They do not
-   * fail `spanmq status --strict`. Absent if there are none.
+   * Warnings that usually pass by themselves, such as a backlog that delays routing, or one
+   * slow handler. They do not fail `spanmq status --strict`. Absent if there are none.
    */
   readonly notices?: readonly Problem[];
   readonly brokers: readonly BrokerStatus[];

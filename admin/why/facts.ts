@@ -40,6 +40,7 @@ import { explainPauses } from "../pauses/report.ts";
 import { sampleWaiting } from "../scheduled/search.ts";
 import { readLastingFaults } from "../status/faults.ts";
 import { readEntryFacts } from "./entry.ts";
+import { explainStalls } from "./stalls.ts";
 
 /** Reads the same state from which the broker's control function computes its routes. */
 export async function readFacts(
@@ -114,6 +115,7 @@ export async function readFacts(
       nextDueAt: records[0].deliveryTime,
     },
     handlerErrors,
+    stall: explainStalls(config.broker, registered, destination),
     stoppedConsumers: describeStopped(registered, snapshot.key),
     pauses: await explainPauses(broker, snapshot.key, connections, consumerCount),
     subscriberError,

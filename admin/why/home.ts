@@ -50,6 +50,8 @@ export function traceHomeRoute(question: FlowQuestion, isLive: boolean): HomeTra
   if (end !== home && !causes.some(({ blocking }) => blocking))
     causes.push(explainDeadEnd(question, end, home));
   if (isLive) causes.push(...explainConsumers(question, home));
+  const stall = brokers.get(home)?.stall;
+  if (stall) causes.push(stall);
   return { home, stops, causes };
 }
 

@@ -192,7 +192,7 @@ function explainPath(question: RouteQuestion, to: BrokerId, path: Path): FlowCau
 /** Checks the consumers at the end of the path. */
 function explainReceivers(question: RouteQuestion, to: BrokerId, path: Path): FlowCause[] {
   const { brokers, basis, message } = question;
-  const consumers = brokers.get(to)?.consumers;
+  const { consumers, stall } = brokers.get(to) ?? {};
   if (!consumers) return [];
   if (consumers.length > 0) {
     const acceptsAll = consumers.some(({ sharesQueue }) => sharesQueue);
@@ -200,6 +200,7 @@ function explainReceivers(question: RouteQuestion, to: BrokerId, path: Path): Fl
       ...(acceptsAll ? [] : explainSelectors(question, consumers)),
       ...explainStoppedConsumers(question, to),
       ...explainFailingHandlers(question, to),
+      ...(stall ? [stall] : []),
       ...explainSimilarNames(question, { onlyUnconsumed: true }),
     ];
   }

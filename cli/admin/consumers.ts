@@ -1,6 +1,8 @@
 import type { Command } from "commander";
+import { describeStall, isStalled } from "../../admin/destinations/stalls.ts";
 import type { Admin, ConsumerInfo } from "../../admin/index.ts";
 import { formatSubscriptionName } from "../../core/destination/durable-queue.ts";
+import { formatGatewayClients } from "../../core/presence/activity.ts";
 import { openAdmin } from "../network/connection.ts";
 import { escapeLine, print, toJson } from "../terminal/output.ts";
 import {
@@ -28,7 +30,7 @@ Examples:
 export function addConsumerCommands(program: Command): void {
   const consumers = program
     .command("consumers")
-    .description("list consumers, and explain those whose handler keeps failing")
+    .description("list consumers, and explain those that are stalled or keep failing")
     .argument("[destination]", "a name or pattern")
     .action(runConsumers);
   addAdminOptions(consumers, consumersHelp);
@@ -59,7 +61,10 @@ async function runConsumers(
       NOTES: formatNotes,
     });
   } finally {
-    const advice = listing.items.flatMap((consumer) => explainFailure(consumer, admin, flags));
+    const advice = listing.items.flatMap((consumer) => [
+      ...explainStall(consumer),
+      ...explainFailure(consumer, admin, flags),
+    ]);
     if (advice.length > 0 && !flags.json) print(advice.map(escapeLine).join("\n"));
   }
 }
@@ -84,17 +89,26 @@ async function runDurables(
 
 function formatNotes(consumer: ConsumerInfo): string {
   const { failing, rejected, getsNothingFrom, exclusive, durable, shared, selector } = consumer;
+  const clients = consumer.gatewayClients ? formatGatewayClients(consumer.gatewayClients) : [];
   const notes = [
     consumer.stopped,
+    consumer.stalled && "stalled",
     failing && "failing",
     rejected && `rejected: ${rejected}`,
     getsNothingFrom && `gets nothing from ${getsNothingFrom.join(" or ")} (see "spanmq status")`,
     exclusive && "exclusive",
     durable && `durable ${durable}`,
     shared && (durable ? "shared" : `shared ${shared}`),
+    clients.length > 0 && `gateway for ${clients.join(" and ")}`,
     selector && `selector ${selector}`,
   ];
   return notes.filter(Boolean).join(", ");
+}
+
+function explainStall(consumer: ConsumerInfo): string[] {
+  if (!isStalled(consumer)) return [];
+  const { message, fix } = describeStall(consumer);
+  return ["", message, fix];
 }
 
 function explainFailure(

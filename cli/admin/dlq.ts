@@ -5,6 +5,7 @@ import type {
   RedriveResult,
   SpanMqAdmin,
 } from "../../admin/index.ts";
+import { hasId } from "../../admin/messages/ids.ts";
 import { groupBy } from "../../core/group-by.ts";
 import { formatDeadLetter } from "../messaging/message-format.ts";
 import { openAdmin, openAdminNetwork } from "../network/connection.ts";
@@ -97,7 +98,7 @@ export function addDlqCommand(program: Command): void {
     .command("delete")
     .description("show single dead letters, and delete them")
     .argument("[queue]", `${queueHelp} (default: all at the broker)`)
-    .requiredOption("--id <id>", "the message to delete; repeatable", collectId)
+    .requiredOption("--id <id>", "a message id or JMSMessageID; repeatable", collectId)
     .option(...yesOption)
     .action(runDelete);
   group
@@ -112,7 +113,7 @@ export function addDlqCommand(program: Command): void {
 function addFilters(command: Command): Command {
   return command
     .argument("[queue]", `${queueHelp} (default: all)`)
-    .option("--id <id>", "only this message; repeatable", collectId)
+    .option("--id <id>", "only this message id or JMSMessageID; repeatable", collectId)
     .option("--reason <reason>", "only this reason, such as redelivery-limit or expired")
     .option("--destination <name>", "only messages that were sent to this name or pattern");
 }
@@ -233,7 +234,7 @@ async function runDelete(queue: string | undefined, flags: DlqFlags): Promise<vo
   const { signal } = abortOnShutdown();
   const letters = await admin.listDeadLetters({ ...request, limit: 1_000, signal });
   if (signal.aborted) throw new CliError("Cancelled. Nothing was changed.");
-  const unknown = flags.id?.filter((id) => !letters.some((letter) => letter.id === id)) ?? [];
+  const unknown = flags.id?.filter((id) => !letters.some((letter) => hasId(letter, id))) ?? [];
   if (unknown.length > 0)
     throw new CliError(
       `Nothing was deleted, because ${unknown.join(", ")} was not found in ${place}. ${hiddenHint}`,

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { Listing, ScheduledInfo } from "../../admin/index.ts";
+import { unwrapId } from "../../admin/messages/ids.ts";
 import { formatMessage } from "../messaging/message-format.ts";
 import { openAdmin } from "../network/connection.ts";
 import { createIntegerParser } from "../terminal/arguments.ts";
@@ -111,7 +112,7 @@ async function runCancel(ids: string[], flags: ScheduledFlags, command: Command)
   else if (listing.items.length > 0) print(formatTable(listing.items, columns));
   // A broker that answers is also listed if it could not tell its standby, or is too old.
   requireReachable(listing, "has not confirmed the cancellation");
-  const unlisted = ids.filter((id) => !listing.items.some((item) => item.id === id));
+  const unlisted = ids.filter((id) => !listing.items.some((item) => item.id === unwrapId(id)));
   if (listing.items.length > 0 || ids.length === 0)
     printStatus(`Cancelled ${pluralize(listing.items.length, "stored message")} at ${place}.`);
   if (ids.length === 0)

@@ -20,11 +20,14 @@ export async function runWhyMessage(
   requireReachable(history);
   if (history.brokers.some(({ unknown }) => unknown.some(({ code }) => code === "read-failed")))
     throw new CliError("Not every record could be read.");
-  if (history.brokers.every(({ findings }) => findings.length === 0))
-    throw new CliError(
-      "No record of this message was found. It may be due within 15 minutes. Otherwise check " +
-        "its id and destination. A topic needs topic://.",
-    );
+  if (history.brokers.some(({ findings }) => findings.length > 0)) return;
+  throw new CliError(
+    history.unknown.some(({ code }) => code === "producer-id")
+      ? "No dead letter with this id was found. A producer's own id normally has no other " +
+          "record, even after delivery, so search the consumer's log for it."
+      : "No record of this message was found. It may be due within 15 minutes. Otherwise check " +
+          "its id and destination. A topic needs topic://.",
+  );
 }
 
 function formatHistory(

@@ -44,7 +44,7 @@ export function addWhyCommand(program: Command): void {
     .description("explain why messages do or do not flow, or what happened to one")
     .argument("<destination>", "queue://NAME or topic://NAME; a bare name is a queue")
     .addOption(
-      new Option("--id <id>", "report what happened to this message").conflicts([
+      new Option("--id <id>", "report what happened to this message id or JMSMessageID").conflicts([
         "from",
         "to",
         "property",

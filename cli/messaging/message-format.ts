@@ -5,7 +5,14 @@ import { noticeRequestProperty } from "../../core/message/formats/dead-letter-no
 import { escapeLine, escapeText, toJson } from "../terminal/output.ts";
 import { decodeText } from "./message-body.ts";
 
-const headers = ["correlationId", "replyTo", "type", "groupId", "recovery"] as const;
+const headers = [
+  "jmsMessageId",
+  "correlationId",
+  "replyTo",
+  "type",
+  "groupId",
+  "recovery",
+] as const;
 /** A dead letter with a longer body shows only its start. */
 const maxShownLength = 65_536;
 const startLength = 1_024;

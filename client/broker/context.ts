@@ -13,6 +13,7 @@ import type { Verify } from "../../core/message/message.ts";
 import type { EventSender } from "../../core/model/event-senders.ts";
 import type { StateStore } from "../../core/model/state-store.ts";
 import type { BodyTransfers } from "../../core/ports/bodies.ts";
+import type { GatewayActivity } from "../../core/presence/activity.ts";
 import type { AwsOptions } from "../api/options.ts";
 import type { StandbyClient } from "../standby/standby.ts";
 import type { DirectSender } from "../transport/direct.ts";
@@ -26,6 +27,8 @@ export interface ConnectionContext extends MarkerPorts {
   readonly user?: string | undefined;
   readonly clientID?: string | undefined;
   readonly clientName?: string | undefined;
+  /** Set by a gateway, and called for each heartbeat. */
+  readonly describeActivity?: (stallAfterMs: number) => GatewayActivity;
   /**
    * How the application reaches this broker. A `dynamoStore` in a handler defaults to the same.
    * Absent with failover, where all brokers must share one store.

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { restrictsConsumers } from "../../core/broker/trust/consumer-approvals.ts";
 import { hasStandbys } from "../../core/config/standby.ts";
+import { getStallAfterMs, maxReportedStalls } from "../../core/presence/activity.ts";
 import type {
   ConnectionState,
   ConsumerSpec,
@@ -76,6 +77,7 @@ export class Announcer {
       ...(!this.hasExternal && { followsPauses: true }),
       ...(restrictsConsumers(config) && { approvalToken: this.approvalToken }),
       ...(failures.length > 0 && { failures }),
+      ...this.#describeWork(),
       ...(stopped.length > 0 && !this.isClosed && { stopped }),
       client: { host: hostname(), ...(clientID && { clientID }), ...(name && { name }) },
     } as const;
@@ -128,6 +130,19 @@ export class Announcer {
         cause,
       });
     }
+  }
+
+  #describeWork(): Pick<ConnectionState, "stalls" | "gatewayClients"> {
+    const stallAfterMs = getStallAfterMs(this.#context.config);
+    const activity = this.#context.describeActivity?.(stallAfterMs);
+    const stalls = [...this.#registrations.values()].flatMap(({ spec, control }) => {
+      const stall = activity?.stall ?? control?.runner.findStall(stallAfterMs);
+      return stall ? [{ consumer: spec.id, ...stall }] : [];
+    });
+    return {
+      ...(stalls.length > 0 && { stalls: stalls.slice(0, maxReportedStalls) }),
+      ...(activity && { gatewayClients: activity.clients }),
+    };
   }
 
   #listStopped(): StoppedConsumer[] {

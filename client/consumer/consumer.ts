@@ -217,6 +217,8 @@ export function startConsumer(
   const sources = listSources(context, spec);
   // An explicit concurrency bounds the whole consumer. The default applies to each queue.
   const sharedLimit = concurrency && sources.length > 1 ? pLimit(concurrency) : undefined;
+  if (control && !batches)
+    control.runner.concurrency = concurrency ?? defaultConcurrency * sources.length;
   const polls = sources.map((source) => {
     const monitor = control && new PollMonitor(source.url, control.history);
     return pollQueue({

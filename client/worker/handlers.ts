@@ -73,6 +73,7 @@ export function prepareBatchWorker(
   // A batch's messages start together, so a larger one could never keep the rate limit.
   const size = Math.min(maxMessages, options.rateLimit?.max ?? Infinity);
   const runner = new HandlerRunner(options.handlerTimeout);
+  runner.concurrency = concurrency;
   const arrayCheck = new ArrayResultCheck(onProblem);
   const limits = { maxMessages: size, maxWaitMs, maxBytes, concurrency };
   const collector = new BatchCollector(limits, runCollected);

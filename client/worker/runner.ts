@@ -1,4 +1,6 @@
+import { type Stall, toStallIds } from "../../core/presence/activity.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import type { SpanMqMessage } from "../message/received.ts";
 import { PausableTimer } from "./pausable-timer.ts";
 
 /** Returns a message to its queue at once. A postponement does not count as a failed delivery. */
@@ -6,7 +8,8 @@ export const returnToQueue = { later: 0 } as const;
 
 /** One call of a handler. */
 class Run {
-  readonly messages: readonly object[];
+  readonly messages: readonly SpanMqMessage[];
+  readonly startedAt = Date.now();
   timer: PausableTimer | undefined;
   /** The number of running calls of `withoutTimeout`. */
   untimedCount = 0;
@@ -15,7 +18,7 @@ class Run {
   /** Created on first use, because most handlers never read their signal. */
   #controller: AbortController | undefined;
 
-  constructor(messages: readonly object[]) {
+  constructor(messages: readonly SpanMqMessage[]) {
     this.messages = messages;
   }
 
@@ -46,6 +49,8 @@ class Run {
 export class HandlerRunner {
   /** Whether `abortAll` has been called. */
   wasAborted = false;
+  /** How many handlers the consumer can run at once. */
+  concurrency = Number.POSITIVE_INFINITY;
   readonly #runs = new Set<Run>();
   readonly #expired = new WeakSet<object>();
   readonly #timeoutMs: number | undefined;
@@ -59,6 +64,19 @@ export class HandlerRunner {
     return this.#runs.size;
   }
 
+  /** Describes the oldest run, if it has lasted this long. A batch is named by its first message. */
+  findStall(stallAfterMs: number): Stall | undefined {
+    const now = Date.now();
+    const stalled = [...this.#runs].filter(({ startedAt }) => now - startedAt >= stallAfterMs);
+    const [oldest] = stalled;
+    if (!oldest?.messages[0]) return undefined;
+    return {
+      ...toStallIds(oldest.messages[0]),
+      durationMs: now - oldest.startedAt,
+      isBlocked: stalled.length >= this.concurrency,
+    };
+  }
+
   mayStart(message: object): boolean {
     return !this.#isStopped && !this.#expired.has(message);
   }
@@ -69,7 +87,7 @@ export class HandlerRunner {
    * @throws SpanMqError `HANDLER_TIMEOUT` if the handler runs out of time.
    */
   run(
-    messages: readonly object[],
+    messages: readonly SpanMqMessage[],
     handler: (run: { readonly signal: AbortSignal }) => unknown,
   ): Promise<unknown> {
     if (!messages.every((message) => this.mayStart(message))) return Promise.resolve(returnToQueue);
@@ -95,7 +113,7 @@ export class HandlerRunner {
   }
 
   /** Ends the run of a message that is about to become visible, or keeps it from starting. */
-  expire(message: object): void {
+  expire(message: SpanMqMessage): void {
     this.#expired.add(message);
     for (const run of this.#runs)
       if (run.messages.includes(message)) this.#timeOut(run, "maxExtensionMs");

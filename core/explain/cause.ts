@@ -16,6 +16,7 @@ export type FlowCauseCode =
   | "no-consumer"
   | "paused"
   | "handler-failing"
+  | "consumer-stalled"
   | "undeclared-poller"
   | "undiscovered-subscriber"
   | "subscription-failed"

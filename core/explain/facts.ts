@@ -42,6 +42,8 @@ export interface BrokerFacts {
   readonly pauses?: readonly FlowCause[];
   /** The errors of handlers that keep failing on the destination's messages. */
   readonly handlerErrors?: readonly string[];
+  /** Set if a consumer there has worked on one message for a long time. */
+  readonly stall?: FlowCause | undefined;
   /** The lasting failures of sends to the destination, or to the queue of one of its subscribers. */
   readonly sendFaults?: readonly SendFault[];
   /** The reports that a FIFO queue's handover has stalled, or could not keep the order. */

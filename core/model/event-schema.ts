@@ -6,6 +6,7 @@ import type { BrokerId, ConnectionId, LinkId } from "../ids.ts";
 import { helloSchema } from "../message/formats/probe.ts";
 import type { Hello } from "../message/hello.ts";
 import { idSchema } from "../message/wire/schema.ts";
+import { maxListedClients, maxReportedLength, maxReportedStalls } from "../presence/activity.ts";
 import { type ConnectionState, maxClientNameLength } from "../presence/presence.ts";
 import type { FifoRoute } from "../routing/handover.ts";
 import type { DrainableQueue, LocalTarget } from "../routing/plan.ts";
@@ -121,6 +122,16 @@ const handlerFailure = z.object({
   deliveryCount: nonNegativeInt,
   error: z.string(),
 });
+const reportedText = z.string().max(maxReportedLength);
+const gatewayClient = z.object({ user: reportedText.exactOptional(), address: reportedText });
+const consumerStall = z.object({
+  consumer: nonEmptyString,
+  messageId: reportedText,
+  jmsMessageId: reportedText.exactOptional(),
+  durationMs: nonNegativeInt,
+  isBlocked: z.boolean(),
+  heldBy: gatewayClient.exactOptional(),
+});
 
 const connectionState: z.ZodType<ConnectionState> = z.object({
   // The id becomes part of queue names and keys, where `durable` and these separators are reserved.
@@ -140,6 +151,11 @@ const connectionState: z.ZodType<ConnectionState> = z.object({
   // A malformed report must not cost the connection its lease.
   stopped: z.array(stoppedConsumer).optional().catch(undefined),
   failures: z.array(handlerFailure).optional().catch(undefined),
+  stalls: z.array(consumerStall).max(maxReportedStalls).optional().catch(undefined),
+  gatewayClients: z
+    .object({ listed: z.array(gatewayClient).max(maxListedClients), count: nonNegativeInt })
+    .optional()
+    .catch(undefined),
   client: z
     .object({
       host: z.string(),

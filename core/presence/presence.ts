@@ -3,6 +3,7 @@ import type { DurableKey } from "../destination/durable-queue.ts";
 import type { ConnectionId } from "../ids.ts";
 import type { Message } from "../message/message.ts";
 import { compileSelector } from "../selector/compile.ts";
+import type { ConsumerStall, GatewayClients } from "./activity.ts";
 
 /** ActiveMQ's default prefetch size for a queue consumer. */
 export const defaultPrefetchSize = 1_000;
@@ -70,6 +71,9 @@ export interface ConnectionState {
   readonly stopped?: readonly StoppedConsumer[] | undefined;
   /** For operators only. Routing ignores it. */
   readonly failures?: readonly HandlerFailure[] | undefined;
+  /** For operators only. Brokers before 0.7 do not store these two fields. */
+  readonly stalls?: readonly ConsumerStall[] | undefined;
+  readonly gatewayClients?: GatewayClients | undefined;
   /** For operators only. Older clients do not send it, and older brokers do not store it. */
   readonly client?:
     | { readonly host: string; readonly clientID?: string; readonly name?: string }

@@ -26,6 +26,8 @@ export interface Broker {
   /** Reports a destination that cannot obey `_AMQ_DUPL_ID`. */
   readonly warnOfRepeats: (destination: Destination) => void;
   readonly newQueues: NewQueues;
+  /** Logs a request that a login's rights do not allow. */
+  readonly reportDenial: (text: string) => void;
   readonly prefetchers: Prefetchers;
   readonly temporaries: Temporaries;
   readonly deliveryCounts: DeliveryCounts;

@@ -6,6 +6,7 @@ import {
 } from "../../core/destination/destination.ts";
 import { type DurableKey, peerClientPrefix } from "../../core/destination/durable-queue.ts";
 import type { TemporaryKind } from "../../core/destination/temporary.ts";
+import { formatGatewayClient, type GatewayClient } from "../../core/presence/activity.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
 import type { Peer, ServedPeer } from "../server/protocol.ts";
 import type { Broker } from "./broker.ts";
@@ -37,6 +38,7 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   readonly broker: Broker;
   readonly id = createConnectionId();
   readonly clientID: string;
+  readonly client: GatewayClient;
   readonly namesKinds: boolean;
   readonly peerName: string | undefined;
   readonly rights: Rights;
@@ -61,12 +63,18 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     if (options.ownsClientID) claimClientId(broker, options.clientID);
     this.broker = broker;
     this.clientID = options.clientID;
+    this.client = { ...(peer.user && { user: peer.user.username }), address: peer.address };
     this.namesKinds = options.namesKinds;
     this.peerName = options.peerName;
     this.#peer = peer;
     this.#options = options;
-    this.rights = new Rights(peer.user, broker.addresses, broker.replyAddresses, (destination) =>
-      broker.temporaries.isOwner(destination, this.id),
+    this.rights = new Rights(
+      peer.user,
+      broker.addresses,
+      broker.replyAddresses,
+      (destination) => broker.temporaries.isOwner(destination, this.id),
+      (attempt) =>
+        broker.reportDenial(`user ${formatGatewayClient(this.client)} may not ${attempt}`),
     );
     this.droppedSends = new DroppedSends(broker, options.clientID);
     const drop = (error: Error): void => this.#drop(error);

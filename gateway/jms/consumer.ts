@@ -30,6 +30,8 @@ const maxDeclinedIds = 10_000;
 export interface ConsumerSink extends Sink {
   /** The message stays hidden in SQS until `settle`, or until the consumer ends. */
   deliver(bytes: Buffer, held: HeldMessage): void;
+  /** See `Reader`. */
+  readonly acknowledgesInBatches?: boolean;
   /** The client wants only what is available now. Call `resume` when it changes. */
   readonly isPulling?: boolean;
   /** Ends a pull, after a delivery or once the destination seems to be empty. */
@@ -73,6 +75,10 @@ export class Consumer implements Receiver, Reader {
 
   get credit(): number {
     return this.#phase === "open" && this.connection.canReceive() ? this.#sink.credit : 0;
+  }
+
+  get acknowledgesInBatches(): boolean | undefined {
+    return this.#sink.acknowledgesInBatches;
   }
 
   get isBusy(): boolean {
@@ -119,6 +125,7 @@ export class Consumer implements Receiver, Reader {
     if (!this.take(held)) return;
     if (transactionId !== undefined) {
       this.usesTransactions = true;
+      this.#prefetcher?.progress.noteAcknowledgedInTransaction(this);
       this.connection.transactions.addOutcome(transactionId, held, outcome);
     } else if (outcome === "accepted") {
       this.connection.broker.counters.acknowledgedCount += 1;

@@ -25,6 +25,7 @@ export class Rights {
   readonly #addresses: AddressMap;
   readonly #replyAddresses: Set<string>;
   readonly #isOwnTemporary: (destination: Destination) => boolean;
+  readonly #onDenied: ((attempt: string) => void) | undefined;
 
   /**
    * @param replyAddresses The temporary destinations that each username may send to, oldest first.
@@ -35,7 +36,9 @@ export class Rights {
     addresses: AddressMap,
     replyAddresses: Map<string | undefined, Set<string>>,
     isOwnTemporary: (destination: Destination) => boolean,
+    onDenied?: (attempt: string) => void,
   ) {
+    this.#onDenied = onDenied;
     this.username = user?.username;
     this.isRestricted = user?.send !== undefined || user?.consume !== undefined;
     this.#patterns = { send: parsePatterns(user?.send), consume: parsePatterns(user?.consume) };
@@ -74,7 +77,9 @@ export class Rights {
     this.#replyAddresses.delete(oldest);
   }
 
+  /** Logs the denied attempt, and returns the error for the client. */
   refuse(attempt: string): Refusal {
+    this.#onDenied?.(attempt);
     return new Refusal("unauthorized", `user ${this.username} may not ${attempt}`);
   }
 

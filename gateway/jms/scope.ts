@@ -1,3 +1,4 @@
+import type { GatewayClient } from "../../core/presence/activity.ts";
 import type { Broker } from "./broker.ts";
 import type { DroppedSends } from "./dropped-sends.ts";
 import type { Outbox } from "./outbox.ts";
@@ -11,6 +12,8 @@ export interface ConnectionScope {
   readonly id: string;
   /** Owns durable subscriptions. */
   readonly clientID: string;
+  /** Names the client in listings and logs. */
+  readonly client: GatewayClient;
   /** The client always says whether a name is a queue or a topic. */
   readonly namesKinds: boolean;
   /** Set if the client is an ActiveMQ broker. Its consumers are listed under this name. */

@@ -11,6 +11,7 @@ import type { Destination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { Budget } from "../budget.ts";
 import type { GatewayCounters } from "../counters.ts";
+import { createLimitedReporter } from "../limited-reporter.ts";
 import type { GatewayLimits } from "../limits.ts";
 import type { Peer } from "../server/protocol.ts";
 import type { Broker } from "./broker.ts";
@@ -89,6 +90,7 @@ export function createService(
     checkSchedule: createScheduleChecker(context.onProblem),
     warnOfRepeats: createRepeatWarning(context),
     newQueues: new NewQueues(context),
+    reportDenial: createLimitedReporter(context.onProblem),
     prefetchers,
     temporaries,
     deliveryCounts,

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { describeFailure } from "../../core/error-text.ts";
+import { maxReportedLength } from "../../core/presence/activity.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
@@ -11,11 +12,9 @@ import type { Peer, Protocol, ServedPeer, Wire } from "./protocol.ts";
 import { Transport } from "./transport.ts";
 import { limitError, ThrottledLogin, Violation } from "./violation.ts";
 
-interface ClientOptions extends Pick<Peer, "limits" | "budget" | "open"> {
+interface ClientOptions extends Pick<Peer, "address" | "limits" | "budget" | "open"> {
   readonly protocol: Protocol;
   readonly logins: Logins;
-  /** The client's IP address. */
-  readonly address: string;
   /** For the input of all clients that waits to be handled. */
   readonly inputBudget: Budget;
   onViolation(violation: Violation): void;
@@ -30,6 +29,8 @@ export class Client implements Peer {
   readonly partial: PartialMessage;
   readonly closed: Promise<void>;
   user: GatewayUser | undefined;
+  /** The start of the username that the client gave, even if its login failed. */
+  offeredUsername = "";
   readonly #options: ClientOptions;
   readonly #socket: Socket;
   readonly #transport: Transport;
@@ -59,6 +60,10 @@ export class Client implements Peer {
     served.resolve(this.#serve());
   }
 
+  get address(): string {
+    return this.#options.address;
+  }
+
   get needsLogin(): boolean {
     return this.#options.logins.areRequired;
   }
@@ -71,6 +76,9 @@ export class Client implements Peer {
     const { logins, address } = this.#options;
     const verdict = logins.check(address, credentials, performance.now());
     this.user = verdict.user;
+    // Without a NUL, the credentials could be only a password.
+    const usernameBytes = Math.min(credentials.indexOf(0), maxReportedLength);
+    this.offeredUsername = credentials.toString("utf8", 0, Math.max(0, usernameBytes));
     this.#isLoggingIn = true;
     const finish = (): void => {
       if (this.#isClosing) return;

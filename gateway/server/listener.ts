@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { type SecureContext, TLSSocket } from "node:tls";
 import { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
+import { createLimitedReporter } from "../limited-reporter.ts";
 import { type GatewayAccess, type ListenerSettings, parseAccess } from "../options.ts";
 import { Client } from "./client.ts";
 import { Logins } from "./logins.ts";
@@ -11,8 +12,6 @@ import { limitError, type Violation } from "./violation.ts";
 
 /** Sockets beyond `maxConnections`, for handshakes. Further ones are closed without an answer. */
 const spareSockets = 256;
-/** Anyone who reaches the port can cause a violation, so the reports are limited. */
-const maxReportsPerMinute = 20;
 const shutdownError = new Refusal("unavailable", "the gateway is stopping");
 /** A `failover:` client reconnects after this error, and so gets its new rights. */
 const changedLoginError = new Refusal("unavailable", "the login was changed or removed");
@@ -27,6 +26,7 @@ export class Listener {
   lostInputCount = 0;
   readonly #settings: ListenerSettings;
   readonly #onProblem: (problem: Error) => void;
+  readonly #log: (text: string) => void;
   readonly #budget: Budget;
   readonly #inputBudget: Budget;
   /** Each server, with its port. */
@@ -35,13 +35,13 @@ export class Listener {
   readonly #served = new Map<Client, ServedPeer>();
   readonly #logins: Logins;
   #secureContext: SecureContext | undefined;
-  #reports = { minute: 0, count: 0 };
 
   constructor(settings: ListenerSettings, onProblem: (problem: Error) => void) {
     this.#settings = settings;
     this.#logins = new Logins(settings.users);
     this.#secureContext = settings.secureContext;
     this.#onProblem = onProblem;
+    this.#log = createLimitedReporter(onProblem);
     this.#budget = new Budget(settings.limits.maxBufferedBytes);
     this.#inputBudget = new Budget(settings.limits.maxBufferedBytes);
   }
@@ -135,7 +135,10 @@ export class Listener {
       budget: this.#budget,
       inputBudget: this.#inputBudget,
       open: (serve) => this.#open(client, serve),
-      onViolation: (violation) => this.#report(protocol, address, violation),
+      onViolation: (violation) => {
+        const login = client.offeredUsername && ` (user ${JSON.stringify(client.offeredUsername)})`;
+        this.#report(protocol, address + login, violation);
+      },
       onLostInput: (description) => this.#reportLostInput(protocol, address, description),
     });
     this.#clients.add(client);
@@ -159,23 +162,14 @@ export class Listener {
     return limitError("there are too many connections", "maxConnections");
   }
 
-  #report(protocol: Protocol, address: string, violation: Violation): void {
+  #report(protocol: Protocol, origin: string, violation: Violation): void {
     this.violationCount += 1;
     const code = protocol.getErrorCode?.(violation) ?? protocol.name;
-    this.#log(`closed the connection from ${address}: ${violation.message} (${code})`);
+    this.#log(`closed the connection from ${origin}: ${violation.message} (${code})`);
   }
 
   #reportLostInput({ name }: Protocol, address: string, description: string): void {
     this.lostInputCount += 1;
     this.#log(`asynchronous sends of the ${name} client at ${address} may be lost: ${description}`);
-  }
-
-  #log(text: string): void {
-    const minute = Math.floor(Date.now() / 60_000);
-    if (minute !== this.#reports.minute) this.#reports = { minute, count: 0 };
-    if (++this.#reports.count > maxReportsPerMinute) return;
-    const isLast = this.#reports.count === maxReportsPerMinute;
-    const note = isLast ? ". Further ones in this minute are only counted" : "";
-    this.#onProblem(new Error(text + note));
   }
 }

@@ -33,6 +33,8 @@ export interface Peer {
   readonly budget: Budget;
   /** Collects a message within that budget, for a protocol that sends one at a time. */
   readonly partial: PartialMessage;
+  /** The client's IP address. */
+  readonly address: string;
   readonly needsLogin: boolean;
   /** Absent until the login, and if the gateway has no users. */
   readonly user: GatewayUser | undefined;

@@ -326,6 +326,11 @@ test("tells what happened to a large message, and saves its dead letter", async 
   expect(why.stdout).toMatch(
     /us: routed, dead-lettered.*bad scan.*eu: no record found.*a consumer/s,
   );
+  const shown = await run(`dlq show --id ID:AMQP_NO_PREFIX:${id}`);
+  expect(shown.stdout).toContain("bad scan");
+  const unrecorded = await run("why scans --id ID:host-1:1:1:1:1");
+  expect(unrecorded).toMatchObject({ code: 1, stderr: expect.stringContaining("after delivery") });
+  expect(unrecorded.stdout + unrecorded.stderr).not.toMatch(/lost|dropped|No record of/);
   const routedAt = Date.parse(/from its producer at (\S+Z)/.exec(why.stdout)?.[1] ?? "");
   expect(Math.abs(routedAt - Date.now())).toBeLessThan(600_000);
   const saved = await run(`${findCommand(why.stdout, "dlq show")} --save body.txt --limit 1`);

@@ -3,8 +3,10 @@ import { expect, test, vi } from "vitest";
 import type { SpanMqAdmin } from "../../admin/api.ts";
 import { createAdmin } from "../../admin/connect.ts";
 import type { BrokerTraffic } from "../../admin/types/traffic.ts";
+import { applyConnection } from "../../core/broker/control/clients/connections.ts";
 import { destinationRows, journalRows, linkRows } from "../../core/broker/state/rows.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
+import { connectionId } from "../../core/ids.ts";
 import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
 import { longWait } from "../support/eventually.ts";
 import { confirmAction, getCard, openPage, saveScreenshot } from "./browser.ts";
@@ -80,6 +82,45 @@ test("says in the header that a broker is catching up", async () => {
   await expect
     .poll(() => page.getByRole("banner").textContent(), longWait)
     .toContain("catching up");
+});
+
+test("shows a stalled consumer and a gateway's clients as text", async () => {
+  const us = createFakeBroker(
+    { network: "n", brokers: { us: input.brokers.us } },
+    "us",
+    () => ({}),
+  );
+  const client = { user: "<b>shop</b>", address: "10.0.0.5" };
+  const stall = { consumer: "c1", messageId: "5f0c6a2e", durationMs: 480_000, isBlocked: true };
+  const reports = {
+    worker: { stalls: [stall] },
+    gateway: {
+      stalls: [{ ...stall, jmsMessageId: "ID:app-1:1:1:1:7", heldBy: client }],
+      gatewayClients: { listed: [client], count: 12 },
+    },
+  };
+  for (const [host, report] of Object.entries(reports)) {
+    const consumers = [{ id: "c1", destination: "queue://orders", priority: 0 }];
+    const state = { connection: connectionId(host), counter: 1, consumers, closed: false };
+    const event = { ...state, ...report, client: { host: `${host}-1` } };
+    const ports = { stateStore: us.stateStore } as never;
+    await applyConnection(ports, us.config, event, Date.now(), Date.now());
+  }
+  const page = await openPage(await serve(createAdmin(toNetwork([us]))));
+  await getCard(page, "Problems").getByText("2 consumers are stalled").waitFor();
+  await page.getByRole("banner").getByText("consumer problems").waitFor();
+  await saveScreenshot(page, "stalled-problems");
+  await page.locator("nav").getByText("Consumers").click();
+  await page.getByText("has run for 8 minutes on host worker-1, with message 5f0c6a2e").waitFor();
+  await page.getByText('for "<b>shop</b>" at 10.0.0.5').waitFor();
+  await page.getByText("for 11 more").waitFor();
+  expect(await page.evaluate(findOverflow)).toEqual([]);
+  await saveScreenshot(page, "stalled-consumers");
+  await page.getByLabel("Search").fill("10.0.0.5");
+  await expect.poll(() => page.locator("tbody tr").count(), longWait).toBe(1);
+  await page.getByText("queue://orders").first().click();
+  await page.getByText("No other consumer there can take messages").waitFor();
+  await saveScreenshot(page, "stalled-destination");
 });
 
 test("lists a routing backlog among the problems", async () => {

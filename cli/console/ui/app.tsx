@@ -56,6 +56,8 @@ function Health({ status }: { status: NetworkStatus }): VNode {
   const errors = status.problems.filter(({ severity }) => severity === "error").length;
   if (errors === 0 && status.brokers.some(({ catchingUp }) => catchingUp))
     return <Badge tone="warning">catching up</Badge>;
+  if (errors === 0 && status.problems.some(({ kind }) => kind === "handler"))
+    return <Badge tone="warning">consumer problems</Badge>;
   return errors > 0 ? (
     <Badge tone="error">{formatCount(errors, "error")}</Badge>
   ) : (

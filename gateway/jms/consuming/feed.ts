@@ -16,6 +16,7 @@ import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
 import type { Budget } from "../../budget.ts";
+import { describeActivity } from "./activity.ts";
 import { Backlog, estimateBytes } from "./backlog.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { Prefetcher } from "./prefetcher.ts";
@@ -78,7 +79,15 @@ export class Feed implements Relay {
 
   constructor(resources: FeedResources, topic: Destination, onUnused: () => void) {
     this.#resources = resources;
-    this.#context = { ...resources.context, id: createConnectionId() };
+    this.#context = {
+      ...resources.context,
+      id: createConnectionId(),
+      describeActivity: (stallAfterMs) =>
+        describeActivity(
+          this.#subscribers.map(({ prefetcher }) => prefetcher),
+          stallAfterMs,
+        ),
+    };
     this.#topic = topic;
     this.#registry = new ConsumerRegistry(this.#context, this.#stopping.signal);
     this.#onUnused = onUnused;

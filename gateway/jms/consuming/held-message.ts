@@ -1,4 +1,5 @@
 import type { Message } from "../../../core/message/message.ts";
+import type { GatewayClient } from "../../../core/presence/activity.ts";
 
 /** What a consumer did with a message. `refused` means that no consumer can process it. */
 export type Outcome = "accepted" | "released" | "failed" | "refused";
@@ -31,13 +32,19 @@ export interface HeldMessage {
 
 /** A client's consumer, as its prefetcher sees it. */
 export interface Reader {
-  readonly connection: { readonly clientID: string; hasEnded(): boolean };
+  readonly connection: {
+    readonly clientID: string;
+    readonly client: GatewayClient;
+    hasEnded(): boolean;
+  };
   /** How many messages it can take now. */
   readonly credit: number;
   readonly priority?: number;
   readonly isExclusive?: boolean;
   /** Whether its client has been told that it is open. */
   readonly hasOpened?: boolean;
+  /** It may acknowledge only after many messages, however long they take to arrive. */
+  readonly acknowledgesInBatches?: boolean | undefined;
   /** Set if its selector only lists correlation ids. */
   readonly correlationIds?: readonly string[] | undefined;
   accepts(message: Message): boolean;

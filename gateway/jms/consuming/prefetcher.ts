@@ -18,6 +18,7 @@ import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";
 import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
+import { ProgressTracker } from "./progress-tracker.ts";
 import { type Obstacle, Returns } from "./returns.ts";
 import { Silence } from "./silence.ts";
 import type { StallWatch } from "./stall-watch.ts";
@@ -56,6 +57,7 @@ export interface PrefetcherOptions {
  * extends its visibility, applies the redelivery policy and tells the standby.
  */
 export class Prefetcher implements FlowControl {
+  readonly progress = new ProgressTracker();
   readonly silence = new Silence();
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
@@ -273,6 +275,7 @@ export class Prefetcher implements FlowControl {
       stalls?.add(entry, taker.reader);
     entry.holder = taker;
     this.#unsettled.add(entry);
+    this.progress.noteDelivered(taker.reader, entry);
     taker.count += 1;
     taker.bytes += entry.bytes;
     taker.reader.deliver(entry);
@@ -302,6 +305,7 @@ export class Prefetcher implements FlowControl {
     if (!this.#hasRoom(holder)) queueMicrotask(() => this.dispatch());
     entry.holder = undefined;
     this.#unsettled.delete(entry);
+    this.progress.noteSettled(entry);
     this.#options.stalls?.delete(entry);
     holder.count -= 1;
     holder.bytes -= entry.bytes;

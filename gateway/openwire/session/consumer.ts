@@ -64,6 +64,11 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     return Math.max(0, Math.min(this.#prefetchSize, maxPrefetchSize) - this.#prefetched.size);
   }
 
+  /** A subscriber does so in DUPS_OK_ACKNOWLEDGE, and the client does not say which mode it has. */
+  get acknowledgesInBatches(): boolean {
+    return this.#info.destination.type.endsWith("topic");
+  }
+
   get isPulling(): boolean {
     return this.#pull?.isImmediate ?? false;
   }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { toResendId } from "../../../aws/crypto/resend-id.ts";
 import { limitExceeded, Refusal } from "../../errors.ts";
 import { getSizeLimit, type Sent } from "../../jms/producer.ts";
 import { canDeduplicate } from "../../jms/sending/duplicate-ids.ts";
@@ -120,7 +120,7 @@ export class Producers {
     // A `failover:` client repeats each unanswered send when it reconnects.
     const extra =
       isFaultTolerant && canDeduplicate(connection.broker, destination)
-        ? { deduplicationId: hash(formatProducerKey(message.messageId)) }
+        ? { deduplicationId: toResendId(formatProducerKey(message.messageId)) }
         : {};
     return { destination, ...fromWireMessage(message, replyTo, extra, channel.dialect) };
   }
@@ -144,9 +144,4 @@ function deferFailure(prepare: () => Prepared): Prepared {
       },
     };
   }
-}
-
-/** A client's id contains its host name, which can be longer than a deduplication id may be. */
-function hash(text: string): string {
-  return createHash("sha256").update(text).digest("base64url").slice(0, 27);
 }

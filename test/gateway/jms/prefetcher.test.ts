@@ -21,7 +21,7 @@ function startPrefetcher(credit: number, options = {}) {
   const delivered: HeldMessage[] = [];
   prefetcher.add({
     credit,
-    connection: { clientID: "app", hasEnded: () => false },
+    connection: { clientID: "app", client: { address: "::1" }, hasEnded: () => false },
     accepts: () => true,
     deliver: (held) => delivered.push(held),
     fail() {},
@@ -93,7 +93,7 @@ test("keeps serving a consumer while another one of its queue acknowledges nothi
   let acceptedCount = 0;
   prefetcher.add({
     credit: 1_000,
-    connection: { clientID: "app", hasEnded: () => false },
+    connection: { clientID: "app", client: { address: "::1" }, hasEnded: () => false },
     accepts: () => true,
     deliver(held) {
       acceptedCount += 1;
@@ -133,7 +133,7 @@ test.each([
   });
   prefetcher.add({
     credit: 1,
-    connection: { clientID: "app", hasEnded: () => false },
+    connection: { clientID: "app", client: { address: "::1" }, hasEnded: () => false },
     accepts: () => true,
     hasDeclined: () => true,
     deliver() {},

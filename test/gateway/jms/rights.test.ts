@@ -1,5 +1,5 @@
 import rhea, { type Source } from "rhea";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { createAddressMap } from "../../../gateway/jms/destinations/addresses.ts";
 import { Rights } from "../../../gateway/jms/rights.ts";
@@ -54,6 +54,26 @@ test("refuses producers and anonymous sends beyond the list, and keeps the conne
   await anonymous.send({ to: "orders", body: "listed" });
   await (await (await connect("admin", "rhea", admin)).createProducer("in")).send("no lists");
   expect(broker.sentBodies).toEqual(["listed", "no lists"]);
+});
+
+test("logs who was denied, without repeats and at most 20 times a minute", async () => {
+  const { client, broker } = await startGateway({ users });
+  const now = vi.spyOn(Date, "now").mockReturnValue(Date.now());
+  onTestFinished(() => now.mockRestore());
+  const deny = (to: string) =>
+    expect(client.createProducer(to)).rejects.toMatchObject(unauthorized);
+  await expect(client.createConsumer("orders")).rejects.toMatchObject(unauthorized);
+  await deny("in");
+  await deny("in");
+  expect(broker.problems.map(({ message }) => message)).toEqual([
+    'user "shop" at 127.0.0.1 may not consume queue://orders: check its "consume" list',
+    'user "shop" at 127.0.0.1 may not send to queue://in: check its "send" list',
+  ]);
+  for (let index = 0; index < 30; index++) await deny(`other${index}`);
+  expect(broker.problems).toHaveLength(20);
+  now.mockReturnValue(Date.now() + 60_000);
+  await deny("in");
+  expect(broker.problems).toHaveLength(21);
 });
 
 test.for(["x", rhea.types.wrap_char(0x78), Buffer.from("x")])(

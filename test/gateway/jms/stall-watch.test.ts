@@ -23,7 +23,7 @@ function start(options = {}) {
   const delivered: HeldMessage[] = [];
   const reader = {
     credit: 10,
-    connection: { clientID: "shop", hasEnded: () => false },
+    connection: { clientID: "shop", client: { address: "::1" }, hasEnded: () => false },
     accepts: () => true,
     deliver: (held: HeldMessage) => delivered.push(held),
     fail() {},

@@ -81,6 +81,15 @@ test("tells a client that its password is wrong, and does not log the password",
   expect(listener.violationCount).toBe(1);
 });
 
+test("logs the start of a failed login's username, on one line", async () => {
+  const { port, problems } = await startListener({ users });
+  const username = `a\nb\u2028${"x".repeat(300)}`;
+  await expect(connectClient(port, { username, password: "guess" })).rejects.toThrow();
+  expect(problems).toEqual([
+    expect.stringMatching(/127.0.0.1 port \d+ \(user "a\\nb\\u\{2028\}x{249}"\): wrong username/),
+  ]);
+});
+
 test.for<[string, ...Buffer[]]>([
   ["skips SASL"],
   ["skips the login", saslHeader],

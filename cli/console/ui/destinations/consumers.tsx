@@ -1,6 +1,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { describeStall, isStalled } from "../../../../admin/destinations/stalls.ts";
 import type { ConsumerInfo } from "../../../../admin/types/destinations.ts";
+import { formatGatewayClients } from "../../../../core/presence/activity.ts";
 import { Badge, Card, DestinationLink, Result } from "../shared/elements.tsx";
 import { revealControls } from "../shared/format.ts";
 import { usePolling } from "../shared/hooks.ts";
@@ -8,8 +10,9 @@ import { Table } from "../shared/table.tsx";
 
 export function ConsumersPage(): VNode {
   const [search, setSearch] = useState("");
-  function matches({ destination, broker, id, name, clientID, host }: ConsumerInfo): boolean {
-    return [destination, broker, id, name, clientID, host]
+  function matches(consumer: ConsumerInfo): boolean {
+    const { destination, broker, id, name, clientID, host } = consumer;
+    return [destination, broker, id, name, clientID, host, ...listGatewayClients(consumer)]
       .join(" ")
       .toLowerCase()
       .includes(search.trim().toLowerCase());
@@ -34,7 +37,8 @@ export function ConsumersPage(): VNode {
 }
 
 export function ConsumerTable({ consumers }: { consumers: readonly ConsumerInfo[] }): VNode {
-  const rank = ({ failing, rejected }: ConsumerInfo) => (failing || rejected ? 0 : 1);
+  const rank = ({ failing, rejected, stalled }: ConsumerInfo) =>
+    failing || rejected || stalled ? 0 : 1;
   return (
     <Table
       items={consumers.toSorted((a, b) => rank(a) - rank(b))}
@@ -59,24 +63,50 @@ export function ConsumerTable({ consumers }: { consumers: readonly ConsumerInfo[
         Count: ({ count }) => count,
         Priority: ({ priority }) => priority,
         Selector: ({ selector }) => selector && <code>{selector}</code>,
-        State: (consumer) => <ConsumerState {...consumer} />,
+        State: (consumer) => (
+          <>
+            <ConsumerState {...consumer} />
+            <StallDetails {...consumer} />
+          </>
+        ),
       }}
     />
   );
 }
 
 /** An older client reports no name or host, so its connection stands in. */
-function Client({ id, connection = id, name, clientID, host }: ConsumerInfo): VNode {
+function Client(consumer: ConsumerInfo): VNode {
+  const { id, connection = id, name, clientID, host } = consumer;
   return (
     <span class="wrap" title={`Connection ${connection}`}>
       {name ? <strong>{revealControls(name)}</strong> : <code>{connection}</code>}
       {host && host !== name && <small class="line">on {revealControls(host)}</small>}
       {clientID && <small class="line">clientID {revealControls(clientID)}</small>}
+      {listGatewayClients(consumer).map((client) => (
+        <small key={client} class="line">
+          for {revealControls(client)}
+        </small>
+      ))}
     </span>
   );
 }
 
-function ConsumerState({ failing, rejected, stopped }: ConsumerInfo): VNode {
+function listGatewayClients({ gatewayClients }: ConsumerInfo): string[] {
+  return gatewayClients ? formatGatewayClients(gatewayClients) : [];
+}
+
+function StallDetails(consumer: ConsumerInfo): VNode | null {
+  if (!isStalled(consumer)) return null;
+  const { message, fix } = describeStall(consumer);
+  return (
+    <div class="details">
+      <Badge tone="warning">stalled</Badge> {revealControls(message)}
+      <p class="muted">{fix}</p>
+    </div>
+  );
+}
+
+function ConsumerState({ failing, rejected, stopped, stalled }: ConsumerInfo): VNode | null {
   if (rejected)
     return (
       <div class="details">
@@ -84,7 +114,7 @@ function ConsumerState({ failing, rejected, stopped }: ConsumerInfo): VNode {
       </div>
     );
   if (stopped) return <Badge tone="warning">{stopped}</Badge>;
-  if (!failing) return <Badge tone="ok">registered</Badge>;
+  if (!failing) return stalled ? null : <Badge tone="ok">registered</Badge>;
   return (
     <div class="details">
       <Badge tone="error">failing</Badge> <code>{revealControls(failing.error)}</code>

@@ -12,7 +12,7 @@ import {
   parseProperties,
   type Values,
 } from "../shared/form.tsx";
-import { formatTime } from "../shared/format.ts";
+import { formatTime, revealControls } from "../shared/format.ts";
 import { usePolling, useTask } from "../shared/hooks.ts";
 
 /** Follows the refreshes, until the operator asks a question. That answer shows its time instead. */
@@ -60,7 +60,7 @@ export function Why({ broker: from, destination }: DestinationRef): VNode {
       <Result of={askedAt ? task : live}>
         {({ flows, summary, routes }) => (
           <>
-            <Notice tone={flows ? "ok" : "error"}>{summary}</Notice>
+            <Notice tone={flows ? getFlowingTone(routes) : "error"}>{summary}</Notice>
             {routes.map((route) => (
               <RouteExplanation key={route.to} {...route} />
             ))}
@@ -73,6 +73,12 @@ export function Why({ broker: from, destination }: DestinationRef): VNode {
 
 const tones = { flows: "ok", paused: "warning", blocked: "error", unknown: "warning" } as const;
 
+/** Messages still flow past a stalled consumer, but the one that it holds does not. */
+function getFlowingTone(routes: readonly FlowRoute[]): "ok" | "warning" {
+  const causes = routes.flatMap((route) => route.causes);
+  return causes.some(({ code }) => code === "consumer-stalled") ? "warning" : "ok";
+}
+
 function RouteExplanation(route: FlowRoute): VNode {
   const { to, path, causes } = route;
   const verdict = getVerdict(route);
@@ -84,7 +90,7 @@ function RouteExplanation(route: FlowRoute): VNode {
       </div>
       {causes.map(({ message, fix, command, blocking }) => (
         <div key={message} class={`cause ${blocking ? "error" : "neutral"}`}>
-          <p>{message}</p>
+          <p>{revealControls(message)}</p>
           <p>
             <strong>Fix:</strong> {fix} {command && <Command args={command} />}
           </p>

@@ -1,4 +1,5 @@
 import { formatFailureCause } from "../../../../admin/dead-letters/cause.ts";
+import { hasId } from "../../../../admin/messages/ids.ts";
 import type { DeadLetter } from "../../../../admin/types/messages.ts";
 import { groupItems } from "../shared/format.ts";
 
@@ -50,12 +51,14 @@ export function filterLetters(
     (letter) =>
       (!destination || letter.originalDestination === destination) &&
       (!reason || letter.reason === reason) &&
-      [
-        formatFailureCause(letter.explanation ?? ""),
-        letter.stack ?? "",
-        letter.id,
-        letter.largeBody?.startText ?? letter.message?.text ?? letter.body,
-      ].some((field) => field.toLowerCase().includes(wanted)),
+      (hasId(letter, text) ||
+        [
+          formatFailureCause(letter.explanation ?? ""),
+          letter.stack ?? "",
+          letter.id,
+          letter.message?.jmsMessageId ?? "",
+          letter.largeBody?.startText ?? letter.message?.text ?? letter.body,
+        ].some((field) => field.toLowerCase().includes(wanted))),
   );
 }
 

@@ -1,0 +1,80 @@
+import { type Stall, toStallIds } from "../../../core/presence/activity.ts";
+import type { HeldMessage, Reader } from "./held-message.ts";
+import { isFull } from "./holding.ts";
+
+interface Progress {
+  /** In order of delivery. Never empty. */
+  readonly held: Set<HeldMessage>;
+  /** When the first of them became the first. Until then, it may have waited for its turn. */
+  firstSince: number;
+  /** When the reader last acknowledged any message, or else began to hold one. */
+  activeAt: number;
+}
+
+/**
+ * Finds the reader that has stopped acknowledging. The gateway cannot see a client's handler, and a
+ * prefetched message can wait for a long time behind others. So only a reader's oldest message is
+ * timed, from the moment that the one before it was settled.
+ */
+export class ProgressTracker {
+  /** Includes a closed reader whose transaction still holds messages. */
+  readonly #progress = new Map<Reader, Progress>();
+  readonly #holders = new Map<HeldMessage, Reader>();
+
+  noteDelivered(reader: Reader, message: HeldMessage): void {
+    this.#holders.set(message, reader);
+    if (this.#progress.get(reader)?.held.add(message)) return;
+    const now = Date.now();
+    this.#progress.set(reader, { held: new Set([message]), firstSince: now, activeAt: now });
+  }
+
+  noteSettled(message: HeldMessage): void {
+    const reader = this.#holders.get(message);
+    const progress = reader && this.#progress.get(reader);
+    if (!reader || !progress) return;
+    progress.activeAt = Date.now();
+    if (getFirst(progress) === message) progress.firstSince = progress.activeAt;
+    this.#holders.delete(message);
+    progress.held.delete(message);
+    if (progress.held.size === 0) this.#progress.delete(reader);
+  }
+
+  /** A transaction settles its messages only at its end, but each acknowledgement is progress. */
+  noteAcknowledgedInTransaction(reader: Reader): void {
+    const progress = this.#progress.get(reader);
+    if (!progress) return;
+    progress.activeAt = Date.now();
+    progress.firstSince = progress.activeAt;
+  }
+
+  /** @param readers The open readers. The stall blocks the consumer if none of them is active. */
+  findStall(readers: readonly Reader[], stallAfterMs: number): Stall | undefined {
+    const now = Date.now();
+    const stalled = new Map(
+      [...this.#progress]
+        .filter(([, { firstSince }]) => now - firstSince >= stallAfterMs)
+        .filter(([reader, { held }]) => !mayBeFillingBatch(reader, held.size))
+        .sort(([, a], [, b]) => a.firstSince - b.firstSince),
+    );
+    const [longest] = stalled;
+    if (!longest) return undefined;
+    const [{ connection }, progress] = longest;
+    return {
+      ...toStallIds(getFirst(progress).message),
+      durationMs: now - progress.firstSince,
+      isBlocked: readers.every(
+        (each) => now - (stalled.get(each)?.activeAt ?? now) >= stallAfterMs,
+      ),
+      heldBy: connection.client,
+    };
+  }
+}
+
+function getFirst({ held }: Progress): HeldMessage {
+  return held.values().next().value as HeldMessage;
+}
+
+/** On a quiet topic, such a reader holds handled messages for any length of time. */
+function mayBeFillingBatch({ acknowledgesInBatches, credit }: Reader, count: number): boolean {
+  return acknowledgesInBatches === true && credit > 0 && !isFull({ count, bytes: 0 });
+}
