@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import { connect, UnrecoverableError } from "../../client/index.ts";
 import { createGateway } from "../../gateway/index.ts";
-import { connectJms } from "../gateway/jms/jms-client.ts";
+import { acceptIn, connectJms, settle } from "../gateway/jms/jms-client.ts";
 import { connectOpenWire } from "../support/openwire-client.ts";
 import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -129,6 +129,57 @@ describe("a handler that hangs", () => {
 });
 
 describe("a gateway's consumer", () => {
+  test("lists the login and address of each client", async () => {
+    const { admin, connectAmqp } = await start();
+    await (await connectAmqp()).createConsumer("topic://news");
+    for (const login of [shop, shop, audit])
+      await (await connectAmqp(login)).createConsumer("jobs");
+    const list = async () => (await admin.listConsumers()).items.map((each) => each.gatewayClients);
+    const [first, second] = ["shop", "audit"].map((user) => ({ user, address: "127.0.0.1" }));
+    const subscribers = { listed: [first], count: 1 };
+    expect(await list()).toEqual([subscribers, subscribers]);
+    await sleep(70_000);
+    expect(await list()).toEqual([{ listed: [first, second], count: 2 }, subscribers]);
+  });
+
+  test("is stalled only once its client stops working through its prefetch", async () => {
+    const { look, connectAmqp, sendAll } = await start();
+    const consumer = await (await connectAmqp()).createConsumer("jobs");
+    await sendAll("jobs", 6);
+    for (let count = 1; count <= 4; count++) {
+      await sleep(50_000);
+      expect(await look()).toEqual(healthy);
+      await settle(await consumer.take(count), "accept");
+    }
+    await sleep(3 * minute);
+    const id = (await consumer.take(5)).message.message_id;
+    const text = `Client "shop" at 127.0.0.1 has held message ${id} of queue://jobs at us for 2 minutes`;
+    const problems = [expect.stringContaining(text)];
+    expect(await look()).toEqual({ problems, notices: [], flows: false, causes: stalled });
+
+    await settle(await consumer.take(6), "accept");
+    await sleep(minute);
+    expect(await look()).toMatchObject({ problems: [], flows: true, causes: stalled });
+    await settle(await consumer.take(5), "accept");
+    await sleep(minute);
+    expect(await look()).toEqual(healthy);
+  });
+
+  test("is stalled by a transaction only when that stops growing", async () => {
+    const { look, connectAmqp, sendAll } = await start();
+    const amqp = await connectAmqp();
+    const consumer = await amqp.createConsumer("jobs");
+    const transactionId = await (await amqp.createCoordinator()).begin();
+    await sendAll("jobs", 4);
+    for (let count = 1; count <= 4; count++) {
+      await sleep(50_000);
+      await acceptIn(transactionId, await consumer.take(count));
+    }
+    expect(await look()).toEqual(healthy);
+    await sleep(3 * minute);
+    expect((await look()).causes).toEqual(stalled);
+  });
+
   test("may be an OpenWire subscriber that acknowledges in batches, until its prefetch is full", async () => {
     const { client, look, connectJava } = await start();
     await (await connectJava()).consume("topic://news", { prefetchSize: 2 });

@@ -23,6 +23,7 @@ import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
 import { Refusal } from "../../errors.ts";
 import type { RouteChecker } from "../destinations/route-warnings.ts";
+import { describeActivity } from "./activity.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
 import { Competitors } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
@@ -238,6 +239,7 @@ export class Prefetchers {
         ? connectionId(`${request.peerLink}-${createConnectionId()}`)
         : ((durable && this.#predecessors?.createConnectionId()) ?? createConnectionId()),
       user: request.user,
+      describeActivity: (stallAfterMs: number) => describeActivity([prefetcher], stallAfterMs),
       ...(request.peerName && { clientName: toPeerClientName(request.peerName) }),
       onProblem: (problem: Error) => {
         this.#context.onProblem(problem);
