@@ -217,6 +217,8 @@ describe("a subscriber that takes no messages", () => {
   });
 
   test("costs the next one no subscription with `topics`, and no prefetch", async () => {
+    // It has room for a few messages, each of which takes over 1 KiB of memory.
+    const limits = { maxBufferedBytes: 10_000 };
     const { client, publisher, countCalls } = await start({ limits, topics: ["prices"] });
     await client.createConsumer(topic("prices"), { credit: 0 });
     for (const body of numbered(60)) await publisher.publish("prices", body);
