@@ -1,6 +1,6 @@
 import { mock } from "node:test";
 import { createViewCache } from "../../aws/memory/view-cache.ts";
-import { BrokerWatch } from "../../client/broker/watch.ts";
+import { BrokerWatch } from "../../client/watch/broker-watch.ts";
 import { updateBrokerRecord } from "../../core/broker/state/broker-record.ts";
 import { readBrokerRecord } from "../../core/broker/state/rows.ts";
 import { maxPromotionAgeMs } from "../../core/standby/client/fencing.ts";

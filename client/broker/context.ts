@@ -17,8 +17,8 @@ import type { GatewayActivity } from "../../core/presence/activity.ts";
 import type { AwsOptions } from "../api/options.ts";
 import type { StandbyClient } from "../standby/standby.ts";
 import type { DirectSender } from "../transport/direct.ts";
+import type { BrokerWatch } from "../watch/broker-watch.ts";
 import type { RequireFeature } from "./features.ts";
-import type { BrokerWatch } from "./watch.ts";
 
 /** The SDK clients and broker configuration that the parts of a connection share. */
 export interface ConnectionContext extends MarkerPorts {

@@ -1,9 +1,9 @@
 import { createAddressResolver } from "../../aws/addresses.ts";
 import { createVerifier, sha256 } from "../../aws/crypto/keys.ts";
 import { listBridgeOwners } from "../../core/broker/bridge-owners.ts";
+import { BrokerWatch } from "../watch/broker-watch.ts";
 import type { ConnectionContext } from "./context.ts";
 import type { DeployedBroker } from "./lookup.ts";
-import { BrokerWatch } from "./watch.ts";
 
 type FollowedBroker = Pick<
   ConnectionContext,

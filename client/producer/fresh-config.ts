@@ -1,7 +1,7 @@
-import type { BrokerWatch } from "../broker/watch.ts";
 import { snapshotBody } from "../large/snapshot.ts";
 import { copyOptions, type SendOptions } from "../message/outgoing.ts";
 import type { Linger } from "../transport/linger.ts";
+import type { BrokerWatch } from "../watch/broker-watch.ts";
 
 type Submit<Result> = (
   destination: string,

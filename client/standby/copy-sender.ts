@@ -12,8 +12,8 @@ import { type AcceptedMessage, buildSyncCopies } from "../../core/standby/client
 import { maxPromotionAgeMs } from "../../core/standby/client/fencing.ts";
 import { sendEntries } from "../../core/standby/client/journal.ts";
 import type { JournalEntry } from "../../core/standby/entries.ts";
-import type { BrokerWatch } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import type { BrokerWatch } from "../watch/broker-watch.ts";
 import { HangBreaker } from "./hang-breaker.ts";
 
 const timeoutsMs = { journal: 5_000, bucket: 60_000 };

@@ -5,8 +5,8 @@ import { canBeDemoted, maxPromotionAgeMs } from "../../core/standby/client/fenci
 import { findDemotion } from "../../core/standby/promotion/demotion.ts";
 import type { Promotion } from "../../core/standby/promotion/promotion.ts";
 import { sleep } from "../async/waiting.ts";
-import { type BrokerWatch, maxConfigAgeMs } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import { type BrokerWatch, maxConfigAgeMs } from "../watch/broker-watch.ts";
 
 /** Keeps consumers from handling the messages of queues that a promotion has taken away. */
 export class Fence {

@@ -17,8 +17,8 @@ import {
 } from "../../core/standby/client/receipts.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { withDeadline } from "../async/waiting.ts";
-import type { BrokerWatch } from "../broker/watch.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import type { BrokerWatch } from "../watch/broker-watch.ts";
 import { CopySender } from "./copy-sender.ts";
 import { Fence } from "./fence.ts";
 

@@ -4,7 +4,6 @@ import type { SNSEvent, SQSEvent } from "aws-lambda";
 import { type AddressResolver, createAddressResolver } from "../../aws/addresses.ts";
 import { toTransportRecord } from "../../aws/transport/codec.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
-import { BrokerWatch } from "../../client/broker/watch.ts";
 import {
   type Definition,
   prepareSend,
@@ -25,6 +24,7 @@ import {
   toProducerMessage,
 } from "../../client/message/outgoing.ts";
 import type { StandardSchema } from "../../client/message/schema.ts";
+import { BrokerWatch } from "../../client/watch/broker-watch.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { getBrokerConfig } from "../../core/config/network.ts";
 import { isDefinition, toDestinationText } from "../../core/destination/definition.ts";

@@ -178,6 +178,7 @@ export const roots: readonly Root[] = [
       "transport",
       "large",
       "standby",
+      "watch",
       "credentials",
       // Basics, which call no AWS service
       "warnings",

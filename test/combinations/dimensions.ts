@@ -32,6 +32,7 @@ export const dimensions = {
     "redrive",
     "poison",
     "redeployment",
+    "deployment under traffic",
     "pause",
   ],
 } as const;

@@ -17,6 +17,7 @@ export const events: Record<Plan["event"], (world: World, traffic: Traffic) => P
   redrive,
   poison: sendPoison,
   redeployment: redeploy,
+  "deployment under traffic": deployUnderTraffic,
   pause: pauseAndResume,
 };
 
@@ -152,6 +153,15 @@ async function redeploy(world: World, traffic: Traffic): Promise<void> {
   await Promise.all([world.redeploy(), traffic.send("deployment")]);
   await sleep(minuteMs);
   await traffic.startConsumers("us");
+}
+
+/** No producer or consumer restarts, and messages flow until all have followed the deployment. */
+async function deployUnderTraffic(world: World, traffic: Traffic): Promise<void> {
+  await Promise.all([world.redeploy(), traffic.send("deployment")]);
+  for (const phase of ["early", "middle", "late"]) {
+    await sleep(minuteMs / 3);
+    await traffic.send(phase);
+  }
 }
 
 /** The pause outlasts a restart of the consumers. It names those that it cannot stop. */

@@ -44,7 +44,11 @@ export function synthesiseNetwork(plan: Plan, extraQueues: string[] = []): reado
   const input = {
     network: "shop",
     // Every message, producer and consumer meets this event. A failback promotes without the key.
-    deployment: { restrictConsumers: plan.event === "promotion" },
+    deployment: {
+      restrictConsumers: plan.event === "promotion",
+      ...(plan.event === "deployment under traffic" &&
+        !plan.isIncomplete && { stableMessageIds: true, fairTopics: true }),
+    },
     defaults: {
       queues: [...(plan.isTopic ? [] : [declared]), "replies.us", "replies.eu", ...extraQueues],
       topics: plan.isTopic ? [declared] : [],
@@ -59,11 +63,11 @@ export function synthesiseNetwork(plan: Plan, extraQueues: string[] = []): reado
 
 function describeBroker(plan: Plan, broker: Broker, peer: Broker) {
   const { destination, hasStandby } = plan;
-  const standby = { broker: peer, mode: plan.standbyMode };
+  const standby = { broker: peer, mode: plan.isIncomplete ? "async" : plan.standbyMode };
   const policy = {
     destination,
     ...(hasStandby && { standby }),
-    ...(plan.producer === "direct" && { direct: true }),
+    ...(plan.producer === "direct" && !plan.isIncomplete && { direct: true }),
     ...(plan.message === "FIFO with a home" && { home: "us" }),
   };
   // Without a copy of its own, a dead letter would return to its original queue in a promotion.

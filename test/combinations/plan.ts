@@ -17,7 +17,9 @@ export function planRun(combination: Combination, seed: number) {
   const movesBroker = event === "promotion" || event === "failback";
   const isPlain = /^(Lambda without|plain SDK|bridge)/.test(consumer);
   const isDeclared = isPlain || consumer === "Lambda with the middleware";
-  const staysConnected = ["none", "redrive", "poison", "redeployment", "pause"].includes(event);
+  const isIncomplete = event === "deployment under traffic";
+  const staysConnected =
+    ["none", "redrive", "poison", "redeployment", "pause"].includes(event) || isIncomplete;
   return {
     ...combination,
     isFifo,
@@ -34,6 +36,8 @@ export function planRun(combination: Combination, seed: number) {
     isDeclared,
     consumerBrokers: (isDeclared && movesBroker ? ["us", "eu"] : ["us"]) as Broker[],
     producerBroker: staysConnected ? pick<Broker>("producer", ["us", "eu"]) : "us",
+    /** The first deployment lacks `direct`, `sync` and two of the edition's keys. */
+    isIncomplete,
     /** Other messages take the ingress queue, even with the policy. */
     sendsDirectly: producer === "direct" && ["plain", "expiring", "request"].includes(message),
     hasStandby: producer !== "direct" || movesBroker || event === "standby outage",

@@ -75,9 +75,10 @@ export async function startWorld(plan: Plan) {
       return { ...client, close: () => client.close().then(gateway.close) };
     },
 
-    /** Deploys both brokers again, with one more queue. */
+    /** Deploys both brokers again, with one more queue and every setting of the plan. */
     async redeploy(): Promise<void> {
-      for (const stack of synthesiseNetwork(plan, ["added"])) await aws.deploy(stack, applications);
+      for (const stack of synthesiseNetwork({ ...plan, isIncomplete: false }, ["added"]))
+        await aws.deploy(stack, applications);
     },
 
     async close(): Promise<void> {

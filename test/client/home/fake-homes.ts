@@ -1,10 +1,10 @@
 import { createAddressResolver } from "../../../aws/addresses.ts";
 import type { ConnectionContext } from "../../../client/broker/context.ts";
 import { HomeLocator } from "../../../client/broker/home-locator.ts";
-import { BrokerWatch } from "../../../client/broker/watch.ts";
 import { createConnection } from "../../../client/connection/connection.ts";
 import type { ConsumeOptions, SpanMqError } from "../../../client/index.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
+import { BrokerWatch } from "../../../client/watch/broker-watch.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { brokerId } from "../../../core/ids.ts";
 import type { StateStore } from "../../../core/model/state-store.ts";

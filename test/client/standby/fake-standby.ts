@@ -1,8 +1,8 @@
 import type { SendMessageBatchCommand } from "@aws-sdk/client-sqs";
 import { sleep } from "../../../client/async/waiting.ts";
-import { BrokerWatch } from "../../../client/broker/watch.ts";
 import { createConnection } from "../../../client/connection/connection.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
+import { BrokerWatch } from "../../../client/watch/broker-watch.ts";
 import { brokerFeatures } from "../../../core/broker/features.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { brokerId } from "../../../core/ids.ts";

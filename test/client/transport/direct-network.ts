@@ -1,11 +1,11 @@
 import { vi } from "vitest";
 import { toTransportRecord } from "../../../aws/transport/codec.ts";
 import type { ConnectionContext } from "../../../client/broker/context.ts";
-import { BrokerWatch } from "../../../client/broker/watch.ts";
 import type { SpanMqError } from "../../../client/errors/errors.ts";
 import type { SendOptions } from "../../../client/message/outgoing.ts";
 import { createProducer } from "../../../client/producer/producer.ts";
 import { createDirectSender } from "../../../client/transport/direct.ts";
+import { BrokerWatch } from "../../../client/watch/broker-watch.ts";
 import { createMemoryBodies } from "../../support/memory/bodies.ts";
 import { type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import { type Connector, networkOf } from "../../support/simulator/topologies.ts";
