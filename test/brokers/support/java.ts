@@ -9,6 +9,7 @@ export const login = { username: "bridge", password: "test-password" };
 
 /** A folder of `test/brokers` with its own pom.xml. Their jars cannot share a class path. */
 type JavaProject =
+  | "activemq-suite"
   | "camel"
   | "clients"
   | "java"
@@ -79,6 +80,20 @@ export function prepareLibraryClients(): void {
 /** Prepares an ActiveMQ 5.16 broker that can be a peer, unless cached. */
 export function prepareOldPeer(): void {
   buildProject("peer5", listSources("peer").map(toJavaxSource));
+}
+
+/** Prepares ActiveMQ's own tests, their runner and a broker to compare with, unless cached. */
+export function prepareActiveMqSuite(testListFile: string): void {
+  buildProject("openwire", [join(root, "java/JsonMessages.java")]);
+  const project = "activemq-suite";
+  const files = listSources(project);
+  const classPath = ["-cp", getClassPath(project)];
+  downloadJars(project);
+  const inputs = [join(root, project, "pom.xml"), testListFile, ...files];
+  buildOnce(`${project}/classes`, inputs, (folder) => {
+    runTool("javac", ["-proc:none", ...classPath, "-d", folder, ...files]);
+    runTool("java", [...classPath, "ClassPatcher", testListFile, folder]);
+  });
 }
 
 interface JavaOptions {

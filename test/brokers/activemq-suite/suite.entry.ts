@@ -1,0 +1,65 @@
+import {
+  type Flags,
+  parseWholeNumber,
+  print,
+  runCommand,
+} from "../../support/histories/seeded-command.ts";
+import { prepareActiveMqSuite } from "../support/java.ts";
+import { findDifference } from "./known-failures.ts";
+import { runTests, type TestResult } from "./run-tests.ts";
+import { startActiveMq, startSpanMq } from "./servers.ts";
+import { readTestNames, testListFile } from "./test-list.ts";
+
+const help = `npm run activemq-suite -- [--only REGEX] [--server NAME] [--concurrency N]
+
+Runs ActiveMQ's own JMS tests through the gateway of a local broker, and prints how many pass.
+Exits with code 1 if a test fails that known-failures.ts does not list. Needs an idle machine.
+
+  --only REGEX     run the tests of tests.txt whose names match (default: all)
+  --server NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
+  --concurrency N  how many tests run at once (default: 5)
+  --help           show this help`;
+
+await runCommand(help, ["only", "server", "concurrency"], async (flags) => {
+  const { names, usesGateway, concurrency } = parseOptions(flags);
+  const findExcuse = (name: string) => (usesGateway ? findDifference(name) : undefined);
+
+  process.env.POWERTOOLS_METRICS_DISABLED = "true";
+  prepareActiveMqSuite(testListFile);
+  const server = usesGateway ? await startSpanMq(names.length) : await startActiveMq();
+  const results = await runTests(names, {
+    url: server.url,
+    concurrency,
+    onResult: (result) => print(describeResult(result, findExcuse(result.name)?.documentedAs)),
+  }).finally(server.stop);
+
+  const failed = results.filter(({ error }) => error !== undefined);
+  const unexpected = failed.filter(({ name }) => !findExcuse(name));
+  for (const { name } of unexpected) print(`Unexpected failure: ${name}`);
+  print(
+    `${results.length - failed.length} of ${results.length} passed, ` +
+      `${failed.length - unexpected.length} known failures, ${unexpected.length} unexpected`,
+  );
+  if (unexpected.length > 0) process.exitCode = 1;
+});
+
+function parseOptions({ only = "", server = "spanmq", concurrency = "5" }: Flags) {
+  if (server !== "spanmq" && server !== "activemq")
+    throw new TypeError(`--server ${server}: must be spanmq or activemq`);
+  const pattern = new RegExp(only);
+  const names = readTestNames().filter((name) => pattern.test(name));
+  if (names.length === 0) throw new TypeError(`--only ${only}: no test matches`);
+  return {
+    names,
+    usesGateway: server === "spanmq",
+    concurrency: Math.max(1, parseWholeNumber("concurrency", concurrency)),
+  };
+}
+
+function describeResult({ name, durationMs, error }: TestResult, difference?: string): string {
+  const title = `${name} (${(durationMs / 1_000).toFixed(1)} s)`;
+  if (error === undefined) return `passed ${title}`;
+  // An assertion can print two whole messages, and the test's line comes last.
+  const reason = error.replace(/[\s\0]+/g, " ").replace(/^(.{400}).+(.{200})$/, "$1 ... $2");
+  return difference ? `known  ${title}: ${difference}: ${reason}` : `FAILED ${title}: ${reason}`;
+}
