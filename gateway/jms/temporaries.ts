@@ -135,9 +135,10 @@ export class Temporaries {
   checkOwner(destination: Destination, connection: string): void {
     const key = toDestinationKey(destination);
     if (this.isOwner(destination, connection)) return;
+    // The last words are ActiveMQ's, for callers that tell this refusal apart by its text.
     const text =
-      `${key} has been deleted or belongs to another connection: only the connection that ` +
-      "created a temporary destination can consume it";
+      `${key} has been deleted or belongs to another connection: consuming a temporary ` +
+      "destination created by another connection is not permitted";
     throw new Refusal("not-found", text);
   }
 

@@ -124,7 +124,9 @@ describe("a temporary queue", () => {
     const { client, connect } = await startOpenWire();
     const address = await client.createTemporary();
     const stranger = await connect();
-    await expect(stranger.consume(address)).rejects.toThrow("another connection");
+    await expect(stranger.consume(address)).rejects.toThrow(
+      "created by another connection is not permitted",
+    );
     await expect(stranger.deleteTemporary(address)).rejects.toThrow(
       "not a temporary destination of this",
     );
