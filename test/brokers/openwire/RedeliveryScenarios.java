@@ -68,15 +68,16 @@ class RedeliveryScenarios extends Scenario {
     send(producer, topic(), "first");
     producer.commit();
     while (subscriber.getMessageSize() == 0) Thread.sleep(20);
+    send(producer, topic(), number(1_100));
+    producer.commit();
+    while (subscriber.getMessageSize() <= 1_100) Thread.sleep(20);
     subscriber.setMessageListener(message -> {
       var result = attempt(() -> {
         if (!((TextMessage) message).getText().equals("first")) return;
         attempts.add(describe(message));
         if (message.getJMSRedelivered()) return;
-        send(producer, topic(), number(1_100));
-        producer.commit();
-        Thread.sleep(10_000);
-        throw new RuntimeException("The listener fails.");
+        Thread.sleep(3_000);
+        throw new JMSException("The listener fails.");
       });
       if (!result.equals("ok")) throw new RuntimeException(result);
     });
