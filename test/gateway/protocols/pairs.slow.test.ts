@@ -108,11 +108,13 @@ test("a JMS map passes through a STOMP application with its types", async () => 
   expect((await (await jms.consume("returned")).next()).body).toEqual(body);
 });
 
-test("each gateway warns once that standard queues keep no order", () => {
-  expect(problems.toSorted()).toEqual([
-    expect.stringMatching(/^eu: .*standard queues keep no order.*--fifo/),
-    expect.stringMatching(/^us: .*standard queues keep no order.*--fifo/),
+test("each gateway warns once about groups without a policy, and once about order", () => {
+  const warnings = ["eu", "us"].flatMap((broker) => [
+    expect.stringMatching(`^${broker}: .*JMSXGroupID.*messageGroups`),
+    expect.stringMatching(`^${broker}: .*standard queues keep no order.*--fifo`),
   ]);
+  expect(problems).toEqual(expect.arrayContaining(warnings));
+  expect(problems).toHaveLength(warnings.length);
 });
 
 test("a gateway opens the OpenWire and STOMP ports only on request", async () => {
