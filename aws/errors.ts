@@ -55,7 +55,9 @@ export function isNotFoundError(thrown: unknown): boolean {
 /** Whether an IAM policy denied the call, or a call that caused this error. */
 export function isAccessDenied(thrown: unknown): boolean {
   const { name = "", cause } = (thrown ?? {}) as SdkError;
-  return name.startsWith("AccessDenied") || (cause !== undefined && isAccessDenied(cause));
+  // SNS has its own name for it.
+  const isDenial = name.startsWith("AccessDenied") || name.startsWith("AuthorizationError");
+  return isDenial || (cause !== undefined && isAccessDenied(cause));
 }
 
 /** A `catch` handler that ignores a missing resource and rethrows any other error. */

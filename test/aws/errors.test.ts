@@ -2,7 +2,12 @@ import { NotFoundException, SNSServiceException } from "@aws-sdk/client-sns";
 import { QueueDoesNotExist, SQSServiceException } from "@aws-sdk/client-sqs";
 import { describe, expect, test } from "vitest";
 import { AwsSetupError } from "../../aws/clients/setup.ts";
-import { classifyFailedEntry, classifySendError, isNotFoundError } from "../../aws/errors.ts";
+import {
+  classifyFailedEntry,
+  classifySendError,
+  isAccessDenied,
+  isNotFoundError,
+} from "../../aws/errors.ts";
 
 function sqsError(
   name: string,
@@ -199,4 +204,12 @@ test.for([
   ["KmsThrottled", "throttled"],
 ] as const)("classifies %s as %s", ([code, cause]) => {
   expect(classifySendError(sqsError(code))).toMatchObject({ cause });
+});
+
+test.for([
+  ["AccessDeniedException", true],
+  ["AuthorizationErrorException", true],
+  ["ThrottlingException", false],
+] as const)("says whether %s is a denial by IAM", ([name, isDenial]) => {
+  expect(isAccessDenied(new Error("failed", { cause: sqsError(name) }))).toBe(isDenial);
 });

@@ -130,15 +130,18 @@ export class Receiver {
     const key = isReply ? "a temporary destination" : toDestinationKey({ kind, name });
     // The messages behind a denied one in its FIFO group fail too.
     const wasDenied = this.#denied.has(key);
-    const isDenied = wasDenied || refusal.reason === "unauthorized" || isAccessDenied(error);
+    if (wasDenied && this.#canWait({ kind, name })) return;
+    const isDenied =
+      refusal.reason === "unauthorized" ||
+      isAccessDenied(error) ||
+      (wasDenied && refusal.reason === "out-of-order");
     // A wildcard can attract a queue that only ActiveMQ has. Its messages are not faulty.
     const isUnknownQueue = kind === "queue" && refusal.reason === "not-found";
     const isBlocked = (isDenied && !isReply) || isUnknownQueue;
     if (isBlocked) this.#denied.set(key, { kind, name });
-    if (isBlocked && this.#canWait({ kind, name })) {
-      if (!wasDenied)
-        warn(`${key} stays at ActiveMQ until the connector reconnects: ${refusal.message}`);
-    } else if (isDenied || permanentReasons.includes(refusal.reason))
+    if (isBlocked && this.#canWait({ kind, name }))
+      warn(`${key} stays at ActiveMQ until the connector reconnects: ${refusal.message}`);
+    else if (isDenied || permanentReasons.includes(refusal.reason))
       this.#deadLetter(head, key, refusal);
     else {
       warn(`the link closes, because a message of ${key} failed: ${refusal.message}`);
