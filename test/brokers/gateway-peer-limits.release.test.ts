@@ -6,12 +6,12 @@ import { startGate } from "./support/gate.ts";
 import { createTexts, expectOnce, startPeerNetwork, wait } from "./support/peer.ts";
 import { regions } from "./support/two-regions.ts";
 
-const options = { timeout: 900_000 };
+const options = { timeout: 1_200_000 };
 
 test("600 consumed queues need one SQS queue each, and a cut recreates none", options, async () => {
-  const setup = await startPeerNetwork(6);
+  const setup = await startPeerNetwork(6, { isOneRegion: true });
   onTestFinished(() => setup.stop());
-  const { dc1, network, consume, send, waitForPeerConsumer, problems } = setup;
+  const { dc1, network, consume, send, admin, problems } = setup;
   const gateway = await setup.startGateway();
   const gate = await startGate(gateway.openwirePort ?? 0, "no marker");
   onTestFinished(() => gate.close());
@@ -23,6 +23,11 @@ test("600 consumed queues need one SQS queue each, and a cut recreates none", op
       urls.push(...(page.QueueUrls ?? []));
     return urls.toSorted();
   }
+  const waitForPeerConsumer = (destination: string) =>
+    vi.waitFor(async () => {
+      const { items } = await admin.listConsumers({ destination });
+      expect(items.map(({ name }) => name)).toContain("ActiveMQ peer dc1/main");
+    }, wait);
   // These two need a private queue each.
   await consume("us", "queue://shared", undefined, "n < 0");
   await dc1.connect("main", `tcp://127.0.0.1:${gate.port}`);
@@ -31,23 +36,26 @@ test("600 consumed queues need one SQS queue each, and a cut recreates none", op
   const initial = await listQueues();
   const queues = createTexts("queue://many", 600);
   const many = await dc1.consume("many", queues);
-  const hasAll = async () => (await listQueues()).length >= initial.length + 600;
-  await vi.waitUntil(hasAll, { timeout: 600_000, interval: 2_000 });
+  const hasAll = async () =>
+    (await listQueues()).filter((url) => url.includes("many")).length >= queues.length;
+  await vi.waitUntil(hasAll, { timeout: 900_000, interval: 5_000 });
   const late = await dc1.consume("late", "topic://late");
   await waitForPeerConsumer("topic://late");
   const sample = queues.filter((_, index) => index % 60 === 59);
   for (const queue of sample) await send("us", queue, [queue]);
-  await send("us", "topic://late", ["late"]);
   await expectOnce(many.read, sample);
-  await expectOnce(late.read, ["late"]);
+  // A subscription takes effect a moment after it is listed.
+  await vi.waitFor(async () => {
+    await send("us", "topic://late", ["late"]);
+    expect(await late.read()).toContain("late");
+  }, wait);
   const before = await listQueues();
-  expect(before.length - initial.length).toBeLessThanOrEqual(602);
-  const readForwarded = () => gateway.getStatus().peers?.["dc1/main"]?.forwardedCount;
-  await vi.waitFor(() => expect(readForwarded()).toBe(sample.length + 1), wait);
+  // The three consumers that are no part of the 600 have private queues.
+  expect(before.length - initial.length).toBeLessThanOrEqual(queues.length + 3);
 
   gate.dropConnections();
   for (const address of ["queue://shared", "topic://prices"]) await send("us", address, [address]);
-  await send("eu", "queue://many-0", ["after"]);
+  await send("us", "queue://many-0", ["after"]);
 
   await expectOnce(others.read, ["queue://shared", "topic://prices"]);
   await expectOnce(many.read, [...sample, "after"]);

@@ -270,6 +270,8 @@ export class Prefetchers {
         await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
       else await subscribe();
+      // A peer opens its next consumers when the broker has taken this one.
+      if (request.peerName) await registry.waitUntilProcessed(stopping.signal);
       const outranksOthers = !request.peerName && (request.exclusive || request.priority > 0);
       if (mode !== "correlation-ids")
         await waitForRouting(context, registry, { ...request, outranksOthers }, stopping.signal);

@@ -14,6 +14,8 @@ import { selectAllMessages, selectNewMessages } from "./selectors.ts";
 
 /** The highest that a consumer can have. */
 const sinkPriority = 127;
+/** Hundreds of new queue consumers at once would poll for their queues, and swamp the broker. */
+const maxOpening = 20;
 
 interface Running {
   readonly forwarder: Forwarder;
@@ -29,6 +31,7 @@ export class Outflows {
   readonly #owner: ConnectionScope;
   readonly #running = new Map<string, Running>();
   #outlet: Outlet;
+  #openingCount = 0;
 
   constructor(outlet: Outlet) {
     this.#outlet = outlet;
@@ -75,7 +78,9 @@ export class Outflows {
       running.isWanted = running.isSink || wanted.has(key);
       if (!running.isWanted && !running.isStopping) void this.#stop(key, running);
     }
-    for (const outflow of wanted.values()) void this.add(outflow);
+    for (const outflow of wanted.values())
+      if (outflow.destination.kind !== "queue") void this.add(outflow);
+      else if (this.#openingCount < maxOpening) void this.#addQueue(outflow);
   }
 
   /** Returns a promise if the consumer is new. It resolves when that has opened or failed. */
@@ -99,6 +104,14 @@ export class Outflows {
   /** The durable subscriptions stay, and collect messages until the peer returns. */
   abort(): void {
     this.#abortUnless(() => false);
+  }
+
+  async #addQueue(outflow: Outflow): Promise<void> {
+    const opened = this.add(outflow);
+    if (opened === undefined) return;
+    this.#openingCount += 1;
+    await opened;
+    this.#openingCount -= 1;
   }
 
   #abortUnless(isKept: (running: Running) => boolean): void {

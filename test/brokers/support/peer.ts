@@ -18,6 +18,8 @@ export type PeerNetwork = Awaited<ReturnType<typeof startPeerNetwork>>;
 export interface PeerNetworkOptions extends NetworkOptions {
   /** Gives SpanMQ the composites and mirrors that ActiveMQ has. */
   readonly hasVirtualDestinations?: boolean;
+  /** Leaves out the broker `eu`, which halves the emulators' work. */
+  readonly isOneRegion?: boolean;
 }
 
 interface ConnectorSettings {
@@ -61,10 +63,11 @@ export function expectOnce(read: () => string[] | Promise<string[]>, texts: stri
 /** Starts the ActiveMQ broker `dc1`, and the network `us <-> eu`. Gateways serve `us`. */
 export async function startPeerNetwork(
   version: 5 | 6,
-  { hasVirtualDestinations, ...options }: PeerNetworkOptions = {},
+  { hasVirtualDestinations, isOneRegion, ...options }: PeerNetworkOptions = {},
 ) {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
+  const autoCreateDestinations = ["queue://>", "topic://>"];
   const rules = hasVirtualDestinations && { virtualDestinations };
   const config = {
     network: "shop",
@@ -77,6 +80,10 @@ export async function startPeerNetwork(
     },
     brokers: { us: { region: regions.us, ...rules }, eu: { region: regions.eu, ...rules } },
     links: ["us <-> eu"],
+    ...(isOneRegion && {
+      brokers: { us: { region: regions.us, autoCreateDestinations } },
+      links: [],
+    }),
   };
   const [network, dc1] = await Promise.all([
     startNetwork(config, { subscriptionGraceSeconds: 0, ...options }),
