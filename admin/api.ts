@@ -251,7 +251,7 @@ export interface Admin {
   }): Promise<QueuePurgeResult>;
 }
 
-/** What `connectAdmin` returns. New methods go here, because applications implement `Admin`. */
+/** An `Admin` that also traces messages, reads large bodies and releases its sockets. */
 export interface SpanMqAdmin extends Admin {
   /**
    * Reports whether each broker has routed, scheduled, cancelled or dead-lettered one message, and
@@ -263,6 +263,12 @@ export interface SpanMqAdmin extends Admin {
    * @throws SpanMqError `INVALID_ARGUMENT` unless it is in a bucket of this network
    */
   readLargeBody(request: { readonly address: string }): Promise<Uint8Array>;
+  /** Releases the sockets, without interrupting a call. A process can exit without it. */
+  close(): Promise<void>;
+}
+
+/** What `connectAdmin` returns. Applications may implement the types that it extends. */
+export interface AdminClient extends SpanMqAdmin {
   /**
    * Stops a queue's clients, gateways and Lambda consumers within 90 seconds. Producers, expiry and
    * retention continue. `warnings` names the consumers that still receive. The call is safe to
@@ -280,6 +286,4 @@ export interface SpanMqAdmin extends Admin {
   resumeQueue(request: ResumeRequest): Promise<Listing<QueuePause>>;
   /** Lists the paused queues at each broker. */
   listPauses(query?: ConsumerQuery): Promise<Listing<QueuePause>>;
-  /** Releases the sockets, without interrupting a call. A process can exit without it. */
-  close(): Promise<void>;
 }

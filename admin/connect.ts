@@ -1,6 +1,6 @@
 import { openWithPools, type PoolGroup, poolsOption } from "../aws/clients/pool-group.ts";
 import { chooseSendMethod, connect, requireOptions } from "../client/internal.ts";
-import type { SendRequest, SpanMqAdmin } from "./api.ts";
+import type { AdminClient, SendRequest } from "./api.ts";
 import { findBridge, readBridges } from "./bridges/list.ts";
 import {
   type AdminNetwork,
@@ -49,7 +49,7 @@ import { explainLiveFlow } from "./why/why.ts";
  * const admin = await connectAdmin({ network: "orders", broker: "us", region: "us-east-1" });
  * const { healthy, problems } = await admin.status();
  */
-export async function connectAdmin(options: AdminOptions): Promise<SpanMqAdmin> {
+export async function connectAdmin(options: AdminOptions): Promise<AdminClient> {
   requireOptions("connectAdmin", options);
   return openWithPools(async (pools) => {
     const pooled = { ...options, [poolsOption]: pools };
@@ -57,7 +57,7 @@ export async function connectAdmin(options: AdminOptions): Promise<SpanMqAdmin> 
   });
 }
 
-export function createAdmin(network: AdminNetwork, pools?: PoolGroup): SpanMqAdmin {
+export function createAdmin(network: AdminNetwork, pools?: PoolGroup): AdminClient {
   return {
     network: network.name,
     brokers: network.brokers,

@@ -7,7 +7,7 @@ export { SpanMqError } from "../client/internal.ts";
 export type { BridgeStatus } from "../core/jms-bridge/management/commands.ts";
 export type { BridgeCounters, BridgeStateName } from "../core/jms-bridge/state.ts";
 export type { RecoveryCount } from "../core/standby/recovery-count.ts";
-export type { Admin, SendRequest, SpanMqAdmin } from "./api.ts";
+export type { Admin, AdminClient, SendRequest, SpanMqAdmin } from "./api.ts";
 export {
   type BridgeControl,
   type BridgeFunctionControl,

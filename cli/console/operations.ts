@@ -1,5 +1,5 @@
 import * as z from "zod";
-import type { SpanMqAdmin } from "../../admin/api.ts";
+import type { AdminClient } from "../../admin/api.ts";
 import type { DestinationInfo } from "../../admin/types/destinations.ts";
 import type { DeadLetter } from "../../admin/types/messages.ts";
 import type { Listing } from "../../admin/types/status.ts";
@@ -55,7 +55,7 @@ const sendOptions = z.strictObject({
 type Reading = Listing<BrokerTraffic>;
 
 /** Lists everything that a page can ask of the admin API. Each is served as `POST /api/NAME`. */
-export function createOperations(admin: SpanMqAdmin, settings: ConsoleSettings) {
+export function createOperations(admin: AdminClient, settings: ConsoleSettings) {
   const { readOnly, local, refreshSeconds = local ? 3 : 15, maxQueues = 20 } = settings;
   const { network, brokers } = admin;
   const history = new DepthHistory();
@@ -211,7 +211,7 @@ function shortenBodies({ body, message, ...letter }: DeadLetter): DeadLetter {
 
 /** Reads one destination at every broker that has it. */
 async function readDestination(
-  admin: SpanMqAdmin,
+  admin: AdminClient,
   history: DepthHistory,
   destination: string,
 ): Promise<Listing<DestinationWithHistory>> {
@@ -233,8 +233,8 @@ async function readDestination(
 
 /** An unprotected message has been sent. An error would invite the operator to send it again. */
 async function sendMessage(
-  admin: SpanMqAdmin,
-  request: Parameters<SpanMqAdmin["send"]>[0],
+  admin: AdminClient,
+  request: Parameters<AdminClient["send"]>[0],
 ): Promise<{ readonly id: string; readonly warning?: string }> {
   try {
     return await admin.send(request);

@@ -6,7 +6,7 @@ import { getRequestListener } from "@hono/node-server";
 import { type Context, Hono, type MiddlewareHandler, type Next } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import * as z from "zod";
-import type { SpanMqAdmin } from "../../admin/api.ts";
+import type { AdminClient } from "../../admin/api.ts";
 import { withDeadline } from "../../client/async/waiting.ts";
 import { SpanMqError } from "../../client/errors/errors.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -50,7 +50,7 @@ const contentSecurityPolicy = [
 
 /** Serves the web console on the loopback address. It calls AWS only when a page asks it to. */
 export async function startConsole(
-  admin: SpanMqAdmin,
+  admin: AdminClient,
   { port, ...settings }: ConsoleSettings & { readonly port: number },
 ): Promise<RunningConsole> {
   const token = randomBytes(24).toString("base64url");
@@ -74,7 +74,7 @@ export async function startConsole(
   return { url: `${await listen(server, port)}/#token=${token}`, stop };
 }
 
-function createApp(admin: SpanMqAdmin, settings: ConsoleSettings, token: string): Hono {
+function createApp(admin: AdminClient, settings: ConsoleSettings, token: string): Hono {
   const app = new Hono();
   app.use(setSecurityHeaders, requireOwnOrigin);
   for (const { path, file, contentType } of assets)

@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import type { SpanMqAdmin } from "../../admin/api.ts";
+import type { AdminClient } from "../../admin/api.ts";
 import type { AdminNetwork } from "../../admin/brokers/network.ts";
 import type { BrokerOptions, Connection } from "../../client/index.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
@@ -87,7 +87,7 @@ export async function connectToBroker<T>(
   }
 }
 
-export async function openAdmin(flags: ConnectionFlags): Promise<SpanMqAdmin> {
+export async function openAdmin(flags: ConnectionFlags): Promise<AdminClient> {
   const { createAdmin } = await import("../../admin/connect.ts");
   return createAdmin(await openAdminNetwork(flags));
 }

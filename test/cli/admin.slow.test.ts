@@ -8,7 +8,7 @@ import {
   SetQueueAttributesCommand,
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { connectAdmin, type SpanMqAdmin } from "../../admin/index.ts";
+import { type AdminClient, connectAdmin } from "../../admin/index.ts";
 import { type Connection, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
@@ -53,7 +53,7 @@ const cwd = createDirectory({
 });
 const connections: Connection[] = [];
 let network: EmbeddedNetwork;
-let admin: SpanMqAdmin;
+let admin: AdminClient;
 
 beforeAll(async () => {
   network = await startNetwork(configuration, {

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { expect, test, vi } from "vitest";
-import type { SpanMqAdmin } from "../../admin/api.ts";
+import type { AdminClient } from "../../admin/api.ts";
 import { createAdmin } from "../../admin/connect.ts";
 import type { BrokerTraffic } from "../../admin/types/traffic.ts";
 import { applyConnection } from "../../core/broker/control/clients/connections.ts";
@@ -375,7 +375,7 @@ test("publishes to a new topic, and browses a durable subscription", async () =>
 });
 
 /** Runs the real admin API on in-memory state tables, and collects the queues that it measures. */
-async function createMesh(measured: Set<string>): Promise<SpanMqAdmin> {
+async function createMesh(measured: Set<string>): Promise<AdminClient> {
   const names = Array.from({ length: 10 }, (_, index) => `b${index}`);
   const mesh = {
     network: "n",

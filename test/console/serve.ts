@@ -1,11 +1,11 @@
 import { onTestFinished } from "vitest";
-import type { SpanMqAdmin } from "../../admin/api.ts";
+import type { AdminClient } from "../../admin/api.ts";
 import type { ConsoleSettings } from "../../cli/console/operations.ts";
 import { startConsole } from "../../cli/console/server.ts";
 
 /** Serves a console until the test ends, and returns its address. Its pages refresh hourly. */
 export async function serve(
-  admin: SpanMqAdmin,
+  admin: AdminClient,
   settings?: Partial<ConsoleSettings>,
 ): Promise<string> {
   const defaults = { port: 0, readOnly: false, local: false, refreshSeconds: 3_600 };
