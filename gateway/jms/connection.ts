@@ -226,6 +226,8 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   /** Tells the client why, and closes its socket. Its unacknowledged messages return at once. */
   close(reason: Refusal): void {
     if (this.#hasEnded) return;
+    for (const receiver of this.receivers)
+      if (receiver instanceof Consumer) receiver.markUnsettled();
     this.end("closed");
     this.#peer.close(reason);
   }

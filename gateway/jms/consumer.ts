@@ -18,7 +18,13 @@ import {
 } from "./consumer-request.ts";
 import { isCamelId } from "./consuming/camel-ids.ts";
 import type { OpenPrefetcher } from "./consuming/feeds.ts";
-import type { HeldMessage, Outcome, Reader, Sink } from "./consuming/held-message.ts";
+import {
+  type HeldMessage,
+  markRedelivered,
+  type Outcome,
+  type Reader,
+  type Sink,
+} from "./consuming/held-message.ts";
 import type { Prefetcher } from "./consuming/prefetcher.ts";
 import { readCorrelationIds } from "./consuming/selector-text.ts";
 import type { ConnectionScope, Ending, Receiver } from "./scope.ts";
@@ -171,7 +177,7 @@ export class Consumer implements Receiver, Reader {
     const [oldest] = this.#unsettled;
     const suspect = failsOldest ? oldest : undefined;
     for (const held of ending === "lost" ? this.#unsettled : [])
-      if (held !== suspect) held.deliveryCount = Math.max(held.deliveryCount, 2);
+      if (held !== suspect) markRedelivered(held);
     this.close((held) => held === suspect);
   }
 
@@ -185,8 +191,14 @@ export class Consumer implements Receiver, Reader {
     this.#prefetcher?.remove(this);
   }
 
+  /** Call it before the gateway ends the consumer, because the client then cannot say what it saw. */
+  markUnsettled(): void {
+    for (const held of this.#unsettled) markRedelivered(held);
+  }
+
   fail(error: unknown): void {
     if (this.#phase === "ended") return;
+    this.markUnsettled();
     this.end("closed");
     this.#sink.fail(error);
   }

@@ -3,7 +3,7 @@ import type { Message } from "../../core/message/message.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
 import { Refusal, toRefusal } from "../errors.ts";
 import type { Consumer, ConsumerSink } from "../jms/consumer.ts";
-import type { HeldMessage, Outcome } from "../jms/consuming/held-message.ts";
+import { type HeldMessage, markRedelivered, type Outcome } from "../jms/consuming/held-message.ts";
 import type { Ending } from "../jms/scope.ts";
 import { encodeFrame } from "./frames.ts";
 import { toMessageFrame } from "./messages.ts";
@@ -137,8 +137,7 @@ export class Subscription implements Subscriber, ConsumerSink {
   /** The application may have seen any unacknowledged message, so each returns as redelivered. */
   end(ending: Ending): void {
     if (ending === "closed")
-      for (const { held } of this.#deliveries.values())
-        held.deliveryCount = Math.max(held.deliveryCount, 2);
+      for (const { held } of this.#deliveries.values()) markRedelivered(held);
     this.#deliveries.clear();
     // Its open transactions hold none of its messages, so the oldest one counts as failed here.
     this.#consumer.end(ending, ending === "lost");

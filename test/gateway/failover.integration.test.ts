@@ -165,7 +165,7 @@ test("reads no promotions while nobody consumes", async () => {
   expect(table.readCount).toBe(0);
 });
 
-test("an outage does not count as a failed delivery", async () => {
+test("an outage marks a held message as redelivered, but does not fail it", async () => {
   const { failover, broker, port, countFailures } = await start("OpenWire");
   broker.enqueue(["1"]);
   const first = await connectOpenWire(port);
@@ -177,7 +177,7 @@ test("an outage does not count as a failed delivery", async () => {
   onTestFinished(() => second.crash());
   const consumer = await second.consume("orders");
   const received = await consumer.next();
-  expect([received.text, received.deliveryCount, countFailures()]).toEqual(["1", 1, 0]);
+  expect([received.text, received.deliveryCount, countFailures()]).toEqual(["1", 2, 0]);
 });
 
 test("reports a port that was taken during an outage, and opens it once it is free", async () => {

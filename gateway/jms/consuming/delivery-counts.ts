@@ -7,7 +7,7 @@ type Received = Pick<ReceivedMessage, "id" | "destination" | "deliveryCount" | "
 export interface DeliveryCount {
   /** JMSXDeliveryCount for the next delivery. */
   readonly deliveryCount: number;
-  /** The count is 2 only because of receives that this gateway did not witness. */
+  /** The count is 2 only because an application may have seen the message, here or elsewhere. */
   readonly isGuess: boolean;
 }
 

@@ -18,6 +18,8 @@ export interface HeldMessage {
   readonly message: Message;
   /** JMSXDeliveryCount for the next delivery to a client. */
   deliveryCount: number;
+  /** See `DeliveryCount`. */
+  isGuess?: boolean;
   /** JMSXGroupFirstForConsumer for this delivery. */
   isFirstOfGroup?: boolean;
   /** Set it before `settle("refused")`. */
@@ -28,6 +30,13 @@ export interface HeldMessage {
   settle(outcome: Outcome): void;
   /** Like `settle("accepted")`, for an outcome that nobody waits for, so that deletes share calls. */
   acceptSoon(): void;
+}
+
+/** Marks a message that an application may have seen. That uses none of its deliveries. */
+export function markRedelivered(held: HeldMessage): void {
+  if (held.deliveryCount > 1) return;
+  held.deliveryCount = 2;
+  held.isGuess = true;
 }
 
 /** A client's consumer, as its prefetcher sees it. */

@@ -9,6 +9,10 @@ export interface Holding {
   bytes: number;
 }
 
+export function toHolding(messages: readonly { readonly bytes: number }[]): Holding {
+  return { count: messages.length, bytes: messages.reduce((sum, { bytes }) => sum + bytes, 0) };
+}
+
 export function isFull({ count, bytes }: Holding): boolean {
   return count >= maxHeldMessages || bytes >= maxHeldBytes;
 }

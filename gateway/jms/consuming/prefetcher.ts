@@ -17,7 +17,7 @@ import { estimateMessageMemory } from "../../memory.ts";
 import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-message.ts";
-import { countFitting, type Holding, hasRoom, isFull } from "./holding.ts";
+import { countFitting, type Holding, hasRoom, isFull, toHolding } from "./holding.ts";
 import { ProgressTracker } from "./progress-tracker.ts";
 import { type Obstacle, Returns } from "./returns.ts";
 import { Silence } from "./silence.ts";
@@ -155,7 +155,10 @@ export class Prefetcher implements FlowControl {
 
   /** The client library's handler. */
   readonly handle = async (received: SpanMqMessage): Promise<Verdict> => {
-    if (this.#options.isTemporary && this.isFull) return { later: 1_000 };
+    if (this.#options.isTemporary && this.isFull) {
+      this.onUnhandled(received);
+      return { later: 1_000 };
+    }
     const { promise, resolve } = withResolvers<Verdict>();
     const entry = this.#createEntry(received, resolve);
     this.#heldCount += 1;
@@ -178,7 +181,7 @@ export class Prefetcher implements FlowControl {
     const credit = Math.max(minCredit, this.#sumCredit());
     // Messages that wait although a reader has credit are not for it, and must not hold up its own.
     const skippedCount =
-      credit > 0 && this.#hasRoom(this.#measureWaiting()) ? this.#waiting.length : 0;
+      credit > 0 && this.#hasRoom(toHolding(this.#waiting)) ? this.#waiting.length : 0;
     return this.#heldCount - this.#waiting.length + credit + Math.min(skippedCount, maxCredit);
   }
 
@@ -268,8 +271,9 @@ export class Prefetcher implements FlowControl {
 
   #deliver(entry: Entry, taker: Competitor): void {
     const { message } = entry;
-    const { stalls, ordersGroups, onNewGroup } = this.#options;
-    entry.isFirstOfGroup = this.#competitors.assign(taker, message);
+    const { isTopic, stalls, ordersGroups, onNewGroup } = this.#options;
+    // A subscriber competes with nobody, so its groups would only take up memory.
+    entry.isFirstOfGroup = !isTopic && this.#competitors.assign(taker, message);
     if (entry.isFirstOfGroup) onNewGroup?.(message.destination);
     if (isFifo(message.destination) || (ordersGroups && message.groupId))
       stalls?.add(entry, taker.reader);
@@ -377,14 +381,9 @@ export class Prefetcher implements FlowControl {
     );
   }
 
-  #measureWaiting(): Holding {
-    const bytes = this.#waiting.reduce((sum, entry) => sum + entry.bytes, 0);
-    return { count: this.#waiting.length, bytes };
-  }
-
   #hasRoomForDownload(): boolean {
     return (
-      this.#hasRoom(this.#measureWaiting()) &&
+      this.#hasRoom(toHolding(this.#waiting)) &&
       this.#listServed().some((served) => this.#hasRoom(served))
     );
   }

@@ -13,7 +13,6 @@ export interface Entry extends HeldMessage {
   readonly sequence: number;
   /** Its estimated memory. */
   readonly bytes: number;
-  /** See `DeliveryCount`. */
   isGuess: boolean;
   waitingSince: number;
   /** Set from its delivery until it is settled. */

@@ -140,8 +140,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
       this.#widenWindow(last);
     else if (this.#mayBeDupsOk(ack)) this.#acknowledgeTopic(ack, last);
     else for (const dispatched of this.#selectExactly(ack, last)) this.#apply(ack, dispatched);
-    // A message can expire while earlier ones still wait in the client.
-    if (ack.ackType !== ackTypes.expired) this.#seenUpTo = Math.max(this.#seenUpTo, last);
+    // A message can expire, or be refused as a duplicate, while earlier ones still wait in the client.
+    if (!isRejection(ack)) this.#seenUpTo = Math.max(this.#seenUpTo, last);
     this.#consumer.resume();
     return true;
   }
@@ -212,8 +212,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     const { ackType, transactionId } = ack;
     if (shouldRetryDuplicate(ack, dispatched.held?.deliveryCount))
       this.#settle(dispatched, "failed");
-    else if (ackType === ackTypes.poison || ackType === ackTypes.expired)
-      this.#reject(ack, dispatched);
+    else if (isRejection(ack)) this.#reject(ack, dispatched);
     else if (ackType !== ackTypes.standard && ackType !== ackTypes.individual)
       throw unsupported(`acknowledgement type ${ackType}`, "only a broker sends it");
     else {
@@ -285,6 +284,10 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     clearTimeout(this.#pull?.timer);
     this.#pull = undefined;
   }
+}
+
+function isRejection({ ackType }: MessageAck): boolean {
+  return ackType === ackTypes.poison || ackType === ackTypes.expired;
 }
 
 /** The client has already turned a destination's options into these fields. */

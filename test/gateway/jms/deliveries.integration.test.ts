@@ -1,5 +1,6 @@
 import rhea from "rhea";
 import { describe, expect, test } from "vitest";
+import { Refusal } from "../../../gateway/errors.ts";
 import { type FakeBroker, numbered } from "../../client/fake-broker.ts";
 import type { OpenWireConsumer } from "../../support/openwire-client.ts";
 import { startOpenWire } from "../openwire/start.ts";
@@ -104,6 +105,18 @@ describe("closing an OpenWire connection", () => {
     expect(describeAll(next)).toEqual(["m0#2", "m2#1"]);
   });
 
+  test("fails nothing that waited before a duplicate that the client refused", async () => {
+    const { broker, client, connect } = await startOpenWire();
+    broker.enqueue(numbered(2));
+    const consumer = await client.consume("orders", { prefetchSize: 2 });
+    await consumer.next();
+    consumer.reject(await consumer.next(), "Suppressing duplicate delivery on connection");
+    await client.close();
+    const next = await (await connect()).consume("orders");
+    await take(next, 2);
+    expect(describeAll(next)).toEqual(["m0#1", "m1#2"]);
+  });
+
   test("does not take a message that expired in the prefetch buffer for a received one", async () => {
     const { broker, client, connect } = await startOpenWire();
     broker.enqueue(numbered(2));
@@ -115,6 +128,32 @@ describe("closing an OpenWire connection", () => {
       text: "m0",
       deliveryCount: 1,
     });
+  });
+});
+
+describe("a connection that its client did not close", () => {
+  test("does not let a client without redeliveries reject its prefetched messages", async () => {
+    const { broker, client, connect } = await startOpenWire();
+    broker.enqueue(numbered(2));
+    await take(await client.consume("orders"), 2);
+    client.crash();
+    const next = await (await connect()).consume("orders");
+    const cause = `Dispatch[1] to ID:app:1:1 exceeds redelivery policy limit:${policyText}`;
+    for (const received of await take(next, 2)) next.reject(received, cause);
+    await soon(() => describeAll(next)).toEqual(["m0#2", "m1#1", "m1#2"]);
+    await soon(() => broker.sentBodies).toEqual(["m0"]);
+  });
+
+  test("marks its messages as redelivered, and fails none, if the gateway closed it", async () => {
+    const gateway = await startOpenWire({}, { redeliveryPolicy });
+    const { broker, client, connect, service, countFailures } = gateway;
+    broker.enqueue(numbered(2));
+    await take(await client.consume("orders"), 2);
+    for (const connection of service.connections)
+      connection.close(new Refusal("unavailable", "a send is in doubt"));
+    const next = await (await connect()).consume("orders");
+    await take(next, 2);
+    expect([describeAll(next), countFailures()]).toEqual([["m0#2", "m1#2"], 0]);
   });
 });
 

@@ -155,3 +155,22 @@ test("polls briefly while it holds a message, so that closing aborts no poll", a
   await advance(10_000);
   expect(broker.calls.filter(({ action }) => action === "ReceiveMessage")).toHaveLength(10);
 });
+
+test("does not mark a reply as redelivered because it found the buffer full", async () => {
+  const { prefetcher, delivered } = startPrefetcher(10, { isTemporary: true });
+  for (const id of ["a", "b"]) void prefetcher.handle(toReceivedMessage({ ...large, id }, 1));
+  const reply = aMessage({ id: "reply" });
+  expect(await prefetcher.handle(toReceivedMessage(reply, 1))).toEqual({ later: 1_000 });
+  for (const held of delivered.splice(0)) held.settle("accepted");
+  void prefetcher.handle(toReceivedMessage(reply, 2));
+  expect(delivered.map(({ deliveryCount }) => deliveryCount)).toEqual([1]);
+});
+
+test.for([
+  ["a queue's consumer", false, true],
+  ["no topic subscriber", true, false],
+] as const)("makes %s the owner of a group", ([, isTopic, isOwner]) => {
+  const { prefetcher, delivered } = startPrefetcher(1, { isTopic });
+  void prefetcher.handle(toReceivedMessage(aMessage({ groupId: "a" }), 1));
+  expect(delivered.map(({ isFirstOfGroup }) => isFirstOfGroup)).toEqual([isOwner]);
+});
