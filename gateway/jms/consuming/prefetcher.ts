@@ -113,7 +113,7 @@ export class Prefetcher implements FlowControl {
   }
 
   isWanted(message: Message): boolean {
-    return [...this.#readers.keys()].some((reader) => wants(reader, message));
+    return this.#listServed().some(({ reader }) => wants(reader, message));
   }
 
   listReaders(): Reader[] {

@@ -2,8 +2,9 @@ import { expect, test } from "vitest";
 import { UnrecoverableError } from "../../../client/index.ts";
 import { flowControlOption, toReceivedMessage } from "../../../client/internal.ts";
 import { Budget } from "../../../gateway/budget.ts";
+import { Competitors } from "../../../gateway/jms/consuming/competitors.ts";
 import { DeliveryCounts } from "../../../gateway/jms/consuming/delivery-counts.ts";
-import type { HeldMessage } from "../../../gateway/jms/consuming/held-message.ts";
+import type { HeldMessage, Reader } from "../../../gateway/jms/consuming/held-message.ts";
 import { Prefetcher } from "../../../gateway/jms/consuming/prefetcher.ts";
 import { advance, FakeBroker, useFakeClock } from "../../client/fake-broker.ts";
 import { aMessage } from "../../support/a-message.ts";
@@ -142,6 +143,17 @@ test.each([
   const verdict = prefetcher.handle(toReceivedMessage(aMessage(), count));
   await advance(3_000);
   expect(await verdict).toEqual({ later });
+});
+
+test("postpones and reports a message that another prefetcher's exclusive reader declines", async () => {
+  const competitors = new Competitors();
+  const stuck: unknown[] = [];
+  const { prefetcher } = startPrefetcher(1, { competitors, onStuck: () => stuck.push("stuck") });
+  const [plain] = prefetcher.listReaders() as [Reader];
+  competitors.add({ ...plain, isExclusive: true, hasOpened: true, hasDeclined: () => true });
+  const verdict = prefetcher.handle(toReceivedMessage(aMessage(), 10));
+  await advance(6_000);
+  expect([await verdict, stuck]).toEqual([{ later: 10_000 }, ["stuck"]]);
 });
 
 test("polls briefly while it holds a message, so that closing aborts no poll", async () => {
