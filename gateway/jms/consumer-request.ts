@@ -7,6 +7,7 @@ import { parseSelector, wrapArtemisSelector } from "../../core/selector/parser/p
 import { limitExceeded, Refusal, unsupported } from "../errors.ts";
 import { checkExists } from "./destinations/addresses.ts";
 import type { ConnectionScope, Receiver } from "./scope.ts";
+import { createIdConverter } from "./selector-ids.ts";
 
 /** The last two only tune ActiveMQ. The protocol's own flow control takes their place. */
 const acceptedOptions = [
@@ -40,11 +41,6 @@ export interface ConsumerRequest extends BrowserRequest {
 }
 
 type ConsumerOptions = Pick<ConsumerRequest, "exclusive" | "priority" | "isRetroactive">;
-
-const literal = "'(?:[^']|'')*'";
-const idComparison = String.raw`\bJMSMessageID\s*(?:=|<>|(?:NOT\s+)?IN\s*\()(?:[\s,]*${literal})+`;
-/** Other literals match too, so that their text is never taken for a comparison. */
-const comparisonOrLiteral = new RegExp(`(${idComparison})|${literal}`, "gi");
 
 /** Reads the options in an address such as `orders?consumer.exclusive=true`. */
 export function readConsumerOptions(address: string): ConsumerOptions {
@@ -95,11 +91,10 @@ export function readSelector(selector: string | undefined): string | undefined {
  * Qpid JMS shows an id that SpanMQ assigned as `ID:AMQP_NO_PREFIX:<id>`. This removes that prefix
  * where a selector compares JMSMessageID, so that an application can select by an id that it saw.
  */
-export function toSpanMqSelector(selector: string): string {
-  return selector.replace(comparisonOrLiteral, (text, comparison: string | undefined) =>
-    comparison ? comparison.replaceAll("'ID:AMQP_NO_PREFIX:", "'") : text,
-  );
-}
+export const toSpanMqSelector: (selector: string) => string = createIdConverter(
+  ["JMSMessageID"],
+  (id) => id.replace(/^ID:AMQP_NO_PREFIX:/, ""),
+);
 
 /** Translates a selector with quoted or hyphenated names. Returns any other unchanged and unchecked. */
 export function fromArtemisSelector(

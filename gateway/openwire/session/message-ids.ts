@@ -3,6 +3,7 @@
 
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import type { Message } from "../../../core/message/message.ts";
+import { createIdConverter } from "../../jms/selector-ids.ts";
 import type { MessageId } from "../codec/commands.ts";
 import type { Dialect } from "../codec/dialect.ts";
 
@@ -13,11 +14,6 @@ const number = String.raw`(0|[1-9]\d{0,9})`;
 const openWireId = new RegExp(`^(.+):${number}:${number}:${number}$`);
 const wrapPrefix = "ID:SpanMQ:";
 const wrappedId = new RegExp(String.raw`^${wrapPrefix}(.*):\d+:1:1$`, "s");
-
-const literal = "'(?:[^']|'')*'";
-const idComparison = String.raw`\bJMS(?:Message|Correlation)ID\s*(?:=|<>|(?:NOT\s+)?IN\s*\()(?:[\s,]*${literal})+`;
-/** Other literals match too, so that their text is never taken for a comparison. */
-const comparisonOrLiteral = new RegExp(`(${idComparison})|${literal}`, "gi");
 
 /**
  * Returns the numbers of a message's JMSMessageID. They are the same at each delivery.
@@ -55,11 +51,7 @@ export function fromShownId(text: string): string {
 }
 
 /** Applies `fromShownId` wherever a selector compares JMSMessageID or JMSCorrelationID. */
-export function unwrapSelectedIds(selector: string): string {
-  if (!selector.includes(wrapPrefix)) return selector;
-  return selector.replace(comparisonOrLiteral, (text, comparison: string | undefined) =>
-    comparison
-      ? comparison.replace(new RegExp(literal, "g"), (id) => `'${fromShownId(id.slice(1, -1))}'`)
-      : text,
-  );
-}
+export const unwrapSelectedIds: (selector: string) => string = createIdConverter(
+  ["JMSMessageID", "JMSCorrelationID"],
+  fromShownId,
+);
