@@ -47,7 +47,7 @@ async function interruptTraffic(
   const consumeAtActiveMq = () =>
     Promise.all([dc1.consume(`${name}-q`, queueOut), dc1.consume(`${name}-t`, topicOut, true)]);
   await connect();
-  onTestFinished(() => void dc1.disconnect(name));
+  onTestFinished(async () => void (await dc1.disconnect(name)));
   const spanMq = await Promise.all([consume("us", queueIn), consume("us", topicIn, name)]);
   const early = await consumeAtActiveMq();
   await dc1.waitFor(topicIn, { durables: 1 });
@@ -111,7 +111,7 @@ test("one of two gateways is active, and the other takes over", options, async (
     gateways.filter((gateway) => gateway.getStatus().peers?.["dc1/pair"]?.isConnected);
   const urls = gateways.map(({ openwireUrl }) => openwireUrl).join(",");
   await dc1.connect("pair", urls, { included: ["queue://pair.>"] });
-  onTestFinished(() => void dc1.disconnect("pair"));
+  onTestFinished(async () => void (await dc1.disconnect("pair")));
   const spanMq = await consume("eu", "queue://pair.in");
   const activeMq = await dc1.consume("pair", "queue://pair.out");
   const texts: string[] = [];

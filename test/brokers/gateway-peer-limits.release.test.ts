@@ -8,6 +8,7 @@ import { regions } from "./support/two-regions.ts";
 
 const options = { timeout: 1_200_000 };
 
+// The emulators and the 600 pollers share one process, which needs most of a core.
 test("600 consumed queues need one SQS queue each, and a cut recreates none", options, async () => {
   const setup = await startPeerNetwork(6, { isOneRegion: true });
   onTestFinished(() => setup.stop());

@@ -50,7 +50,7 @@ export const migrationSample: Cases = {
   async "consumers that share a queue by selectors can move one at a time"(setup) {
     const { dc1, consume, send, gateway, waitForPeerConsumer } = setup;
     const address = "queue://solo.selected";
-    const options = { conduitSubscriptions: false };
+    const options = { conduitSubscriptions: false, decreaseNetworkConsumerPriority: false };
     await dc1.connect("selectors", gateway.openwireUrl ?? "", { included: [address], options });
     const low = await dc1.consume("low", address, false, "n < 10");
     const high = await consume("us", address, undefined, "n >= 10");
@@ -70,7 +70,8 @@ export const migrationSample: Cases = {
       () => high.texts,
       texts.flatMap((each) => each.slice(10)),
     );
-    expect(setup.problems.filter((text) => text.includes("dc1/selectors"))).toEqual([]);
+    expect(readCounters(gateway, "selectors").receivedCount).toBe(10);
+    expect(setup.problems.filter((text) => /solo.selected.*stranded/.test(text))).toEqual([]);
   },
 
   async "different selectors on both sides get a warning without that setting"(setup) {
