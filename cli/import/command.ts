@@ -169,6 +169,7 @@ function formatReport({ report, warnings, gatewayCommands, peerConnectors }: Imp
       `To move applications one at a time, add this to the old broker ${broker}:`,
       `  ${xml}`,
       ...changes.map((change) => `  In the old brokers, also ${change}.`),
+      '  It needs a gateway with TLS and a "peer" login: see docs/guides/activemq-peer.md.',
     );
   lines.push(
     "",
