@@ -16,7 +16,7 @@ const login = { username: "dc1", password: "peer-password" };
 const virtualQueue = "queue://Consumer.a.VirtualTopic.x";
 const ignore = () => {};
 
-const prepared = prepareNetwork({
+const network = {
   deployment: { restrictConsumers: true },
   defaults: {
     queues: [
@@ -40,7 +40,8 @@ const prepared = prepareNetwork({
     eu: { region: regions.eu },
   },
   links: ["us <-> eu"],
-});
+};
+const prepared = prepareNetwork(network);
 
 async function start(grants: GrantSelection = allGrants, options: Partial<GatewayOptions> = {}) {
   const account = await startEnforcedAccount(prepared);
@@ -580,4 +581,33 @@ it("ignores selectors that cannot cross, with a warning", async () => {
   expect(peer.listMessages()).toHaveLength(2);
   for (const queue of ["jobs", "orders"])
     expect(listProblems()).toContainEqual(expect.stringContaining(`selectors of queue://${queue}`));
+});
+
+it("follows a deployment while the consumers on both sides stay the same", async () => {
+  const { us, deploy, connectPeer, listProblems } = await start();
+  await us.consume("unaudited", ignore);
+  const peer = await connectPeer();
+  peer.addConsumer("queue://declared");
+  peer.addConsumer("topic://prices");
+  await sleep(60_000);
+  expect(peer.listWanted()).toEqual([]);
+
+  const defaults = {
+    ...network.defaults,
+    queues: [...network.defaults.queues, "declared"],
+    destinationPolicies: network.defaults.destinationPolicies.slice(0, 1),
+  };
+  const composite = { compositeTopic: "prices", forwardTo: ["queue://jobs"], forwardOnly: false };
+  const brokers = {
+    ...network.brokers,
+    us: { ...network.brokers.us, virtualDestinations: [composite] },
+  };
+  await deploy(prepareNetwork({ ...network, defaults, brokers }));
+  await us.send("declared", "job");
+  await us.publish("prices", "price");
+  await sleep(60_000);
+
+  expect(peer.listWanted()).toEqual(["queue://unaudited"]);
+  expect(peer.listMessages().map(({ destination }) => destination?.name)).toEqual(["declared"]);
+  expect(listProblems()).toContainEqual(expect.stringMatching(/copy each message into .*jobs/));
 });

@@ -61,6 +61,9 @@ export class PeerLink {
   readonly #outflows: Outflows;
   readonly #replies: Replies;
   readonly #warnings = new Set<string>();
+  #stopWatching: (() => void) | undefined;
+  /** The plan and the virtual destinations' targets depend on the broker's configuration. */
+  #hasNewConfig = true;
   #planned: { readonly consumers: Consumers; readonly plan: Plan } | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -113,6 +116,9 @@ export class PeerLink {
     );
     links.set(name, this);
     counters.isConnected = true;
+    this.#stopWatching = this.connection.broker.context.watch.onDeployment(() => {
+      this.#hasNewConfig = true;
+    });
     if (connector.isDuplex && connector.followsDemand) this.#activeMq.subscribe();
     // ActiveMQ's durable subscriptions deliver at once, and the receiver needs the first plan.
     channel.peer.waitFor(this.#outflows.start(outlet).then(() => this.#update()));
@@ -145,7 +151,11 @@ export class PeerLink {
   async #update(): Promise<void> {
     const { connection, connector, warn } = this.#scope;
     try {
-      await this.#copies.load();
+      if (this.#hasNewConfig) {
+        await this.#copies.load();
+        this.#planned = undefined;
+        this.#hasNewConfig = false;
+      }
       const spanMq = await this.#spanMq.read();
       const activeMq = connector.isDuplex ? await this.#activeMq.read() : [];
       if (connection.hasEnded()) return;
@@ -195,6 +205,7 @@ export class PeerLink {
 
   #end(ending: Ending, forget: () => void): void {
     clearTimeout(this.#timer);
+    this.#stopWatching?.();
     this.#scope.counters.isConnected = false;
     this.#replies.abort();
     const release = (): void => {

@@ -42,7 +42,6 @@ export class VirtualCopies {
   readonly #targets = new Map<string, Target>();
   #consumers: Consumers = { spanMq: [], activeMq: [] };
   #plan: Plan = { inflows: [], statics: [], outflows: [] };
-  #isLoaded = false;
 
   /** @param openSink Returns a promise while the consumer is opening. */
   constructor(scope: PeerScope, openSink: (sink: Outflow) => Promise<void> | undefined) {
@@ -51,11 +50,12 @@ export class VirtualCopies {
     this.#openSink = openSink;
   }
 
-  /** Finds the targets that exist before any consumer names them. Reads the table only once. */
+  /** Finds the targets that exist before any consumer names them. Call it again after a deployment. */
   async load(): Promise<void> {
-    if (this.#isLoaded) return;
     const rows = await destinationRows(this.#scope.connection.broker.context.stateStore).list();
-    this.#isLoaded = true;
+    const known = [...this.#targets.values()];
+    this.#targets.clear();
+    for (const { queue } of known) this.#addTarget(queue);
     for (const { value } of rows)
       if (value.goneAt === undefined) this.#addTarget(value.destination);
     for (const rule of this.#config.virtualDestinations ?? [])
