@@ -1,6 +1,7 @@
 import { pauseRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { peerNamePrefix } from "../../core/destination/durable-queue.ts";
 import { isPattern } from "../../core/destination/filter.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { groupBy } from "../../core/group-by.ts";
@@ -101,10 +102,10 @@ function checkClients(
   connections: readonly ConnectionRecord[],
 ): PauseWarning[] {
   const matches = createNameMatcher(key);
-  const olderHosts = connections
-    .filter(({ followsPauses }) => !followsPauses)
-    .filter(({ consumers }) => consumers.some(({ destination }) => matches(destination)))
-    .map(nameHost);
+  const consuming = connections.filter(({ consumers }) =>
+    consumers.some(({ destination }) => matches(destination)),
+  );
+  const olderHosts = consuming.filter(({ followsPauses }) => !followsPauses).map(nameHost);
   const older = [...new Set(olderHosts)].map(
     (host): PauseWarning => ({
       kind: "older-client",
@@ -113,6 +114,16 @@ function checkClients(
         "gateway older than 0.7, or a standalone bridge.",
     }),
   );
+  const peers = [...new Set(consuming.map(({ client }) => client?.name ?? ""))]
+    .filter((name) => name.startsWith(peerNamePrefix))
+    .map(
+      (name): PauseWarning => ({
+        kind: "peer",
+        message:
+          `${name} gets no more messages of ${key} from ${broker}, but its consumers still ` +
+          "receive those that are at ActiveMQ. Pause the queue there too.",
+      }),
+    );
   const mixed = listMixedQueues(connections, key).map(
     ({ host, destinations }): PauseWarning => ({
       kind: "other-queues",
@@ -121,7 +132,7 @@ function checkClients(
         `queue, so the pause of ${key} also holds back its other messages.`,
     }),
   );
-  return [...older, ...mixed];
+  return [...older, ...peers, ...mixed];
 }
 
 function nameHost({ client, connection }: ConnectionRecord): string {

@@ -29,8 +29,9 @@ export interface PauseWarning {
   /**
    * - `lambda`: an event source mapping is still enabled, or could not be read.
    * - `bridge`, `older-client`, `plain-consumer`: this consumer ignores pauses.
+   * - `peer`: an ActiveMQ peer's consumers still receive the messages that are at ActiveMQ.
    * - `other-queues`: this consumer reads several queues through one private queue.
    */
-  readonly kind: "lambda" | "bridge" | "older-client" | "plain-consumer" | "other-queues";
+  readonly kind: "lambda" | "bridge" | "older-client" | "plain-consumer" | "peer" | "other-queues";
   readonly message: string;
 }

@@ -16,6 +16,8 @@ export const maxDurableIdLength = 100;
 
 /** Starts the client id of the subscriptions that a gateway keeps for an ActiveMQ peer. */
 export const peerClientPrefix = "activemq-peer/";
+/** Starts the client name under which the broker lists an ActiveMQ peer's consumers. */
+export const peerNamePrefix = "ActiveMQ peer ";
 
 interface SubscriptionFilter {
   readonly selector?: string | undefined;

@@ -611,3 +611,23 @@ it("follows a deployment while the consumers on both sides stay the same", async
   expect(peer.listMessages().map(({ destination }) => destination?.name)).toEqual(["declared"]);
   expect(listProblems()).toContainEqual(expect.stringMatching(/copy each message into .*jobs/));
 });
+
+it("forwards nothing from a paused queue, and says that ActiveMQ's consumers continue", async () => {
+  const { us, admin, connectPeer } = await start();
+  const peer = await connectPeer();
+  peer.addConsumer("queue://jobs");
+  await sleep(60_000);
+
+  const { items } = await admin.pauseQueue({ destination: "jobs", broker: "us" });
+  await sleep(90_000);
+  await us.send("jobs", "job");
+  await sleep(60_000);
+  expect(peer.listMessages()).toEqual([]);
+  expect(items.flatMap(({ warnings }) => warnings)).toEqual([
+    { kind: "peer", message: expect.stringMatching(/^ActiveMQ peer dc1\/NC .*queue:\/\/jobs/) },
+  ]);
+
+  await admin.resumeQueue({ destination: "jobs" });
+  await sleep(60_000);
+  expect(peer.listMessages()).toHaveLength(1);
+});

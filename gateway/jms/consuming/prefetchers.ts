@@ -16,6 +16,7 @@ import {
   type DurableKey,
   describeSubscription,
   getDurableId,
+  peerNamePrefix,
 } from "../../../core/destination/durable-queue.ts";
 import { describeFailure } from "../../../core/error-text.ts";
 import { connectionId } from "../../../core/ids.ts";
@@ -336,7 +337,7 @@ export class Prefetchers {
 
 /** The broker lists a peer's consumers under this name. */
 export function toPeerClientName(peerName: string): string {
-  return `ActiveMQ peer ${peerName}`;
+  return peerNamePrefix + peerName;
 }
 
 async function register(
