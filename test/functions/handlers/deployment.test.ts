@@ -86,6 +86,7 @@ describe("deployment handler", () => {
         "relayedReceipts",
         "subscriptionRecovery",
         "summary",
+        "pause",
       ],
       keys: [keys[0]?.publicKey],
       peerKeys: {},
