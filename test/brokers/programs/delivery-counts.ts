@@ -63,9 +63,12 @@ export function getMaxCount(
 }
 
 /**
- * ActiveMQ also counts a clean close, if the consumer uses AMQP or a durable subscription. If the
- * consumer had received the message, it can count both the close and the rollback. After a
- * reconnection, activemq-client can dead-letter a redelivery from ActiveMQ as a duplicate.
+ * ActiveMQ counts more than that:
+ * - a clean close, if the consumer uses AMQP or a durable subscription;
+ * - the close of a consumer that had received the message, or left another unacknowledged;
+ * - a cut once for each of the connection's consumers, because it removes them in turn.
+ *
+ * After a reconnection, activemq-client can also dead-letter its redelivery as a duplicate.
  */
 export function getActiveMqMaxCount(
   ledger: Ledger,
@@ -82,9 +85,17 @@ export function getActiveMqMaxCount(
   const isCounted = (consumer: Consumer): boolean =>
     ledger.program.client === "qpid-jms" ||
     isTopic(subscription.destination) ||
-    deliveries.some((delivery) => delivery.consumer === consumer);
+    ledger.deliveries.some(
+      (delivery) =>
+        delivery.consumer === consumer &&
+        (delivery.message === message || delivery.outcome !== "confirmed"),
+    );
   const closes = subscription.consumers.filter(
     (consumer) => (consumer.closeIndex ?? index) < index && isCounted(consumer),
   );
-  return getMaxCount(ledger, message, subscription, index) + closes.length;
+  const connections = subscription.consumers.map(({ session }) => session.connection);
+  const repeatedCuts = connections
+    .filter((connection, position) => connections.indexOf(connection) < position)
+    .flatMap(({ cutIndexes }) => cutIndexes.filter((cut) => cut < index));
+  return getMaxCount(ledger, message, subscription, index) + closes.length + repeatedCuts.length;
 }

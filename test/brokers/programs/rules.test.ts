@@ -23,13 +23,14 @@ const visit = [
 interface Setup extends Partial<Settings> {
   readonly mode?: Mode;
   readonly sendsAsync?: boolean;
+  readonly usesFailover?: boolean;
 }
 
 /** Returns the rules that the events break, after one session and its consumer have opened. */
 function check(setup: Setup, events: readonly HistoryEvent[], rules = jmsRules): string[] {
-  const { mode = "auto", sendsAsync = false, ...settings } = setup;
+  const { mode = "auto", sendsAsync = false, usesFailover = false, ...settings } = setup;
   const opening: HistoryEvent[] = [
-    { type: "connect", connection: "c", gateway: 0, prefetch: 10, sendsAsync },
+    { type: "connect", connection: "c", gateway: 0, prefetch: 10, sendsAsync, usesFailover },
     { type: "openSession", connection: "c", session: "s", mode },
     { type: "openConsumer", session: "s", consumer: "r", destination: "queue.a" },
   ];
@@ -63,6 +64,11 @@ describe("the rules", () => {
       "a repeat after a cut",
       { mode: "client" },
       [send, deliver(), acknowledge, cut, deliver(2), acknowledge],
+    ],
+    [
+      "a message that was prefetched before a failover",
+      { ...transacted, usesFailover: true },
+      [send, commit, deliver(), commit, cut, deliver(), commit],
     ],
     ["a rolled-back send that never arrives", transacted, [send, rollback]],
     ["a commit in doubt whose send never arrives", transacted, [send, cut, { ...commit, error }]],
@@ -130,6 +136,20 @@ describe("the rules", () => {
     ["error", "an exception without a cut", {}, [{ ...send, error }]],
   ])("report %s for %s", ([rule, , setup, events]) => {
     expect(check(setup, events)).toEqual([rule]);
+  });
+
+  test("let only Qpid JMS repeat a send when it reconnects", () => {
+    const events: HistoryEvent[] = [
+      { type: "connect", connection: "producer", gateway: 0, prefetch: 1, usesFailover: true },
+      { type: "openSession", connection: "producer", session: "sender", mode: "auto" },
+      { ...send, session: "sender" },
+      { ...cut, connection: "producer" },
+      deliver(),
+      deliver(),
+    ];
+
+    expect(check({ client: "qpid-jms" }, events)).toEqual([]);
+    expect(check({ client: "activemq-client" }, events)).toEqual(["repeat"]);
   });
 
   test("let only ActiveMQ count the close of a Qpid JMS consumer", () => {

@@ -11,6 +11,7 @@ import {
   type Ledger,
   mayRepeat,
   type Sent,
+  type Session,
   type Subscription,
   wasCut,
 } from "./ledger.ts";
@@ -150,9 +151,23 @@ function* findRepeats(ledger: Ledger): Iterable<string> {
     const previous = ledger
       .listDeliveries(message, consumer.subscription)
       .findLast((delivery) => delivery.index < index);
-    if (previous && !mayRepeat(previous, index))
+    if (!previous || mayRepeat(previous, index)) continue;
+    // After a cut, a `failover:` client can still hand out what it had prefetched.
+    if (hasFailedOver(consumer.session, index)) continue;
+    if (!mayBeResent(ledger, message, index))
       yield `${message} arrived again (event ${index}) although its delivery (event ${previous.index}) had not failed`;
   }
+}
+
+/** Qpid JMS repeats an unanswered send when it reconnects, and ActiveMQ keeps both copies. */
+function mayBeResent({ program, sends }: Ledger, message: string, index: number): boolean {
+  const session = sends.find((sent) => sent.message === message)?.session;
+  if (program.client !== "qpid-jms" || !session || session.mode === "transacted") return false;
+  return hasFailedOver(session, index);
+}
+
+function hasFailedOver({ connection }: Session, index: number): boolean {
+  return connection.step.usesFailover === true && wasCut(connection, index);
 }
 
 /** A step throws only if its connection was cut, or if a listener's session is closing. */
