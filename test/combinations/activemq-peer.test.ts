@@ -631,3 +631,28 @@ it("forwards nothing from a paused queue, and says that ActiveMQ's consumers con
   await sleep(60_000);
   expect(peer.listMessages()).toHaveLength(1);
 });
+
+it("keeps a durable subscription at ActiveMQ through a deployment, until SpanMQ's is deleted", async () => {
+  const { us, admin, deploy, connectPeer } = await start();
+  const subscriber = await us.subscribeDurable("prices", "audit", ignore);
+  const peer = await connectPeer();
+  await sleep(60_000);
+  expect(peer.listWanted()).toEqual(["topic://prices"]);
+
+  const destinationPolicies = [
+    ...network.defaults.destinationPolicies,
+    { destination: "topic://prices", enableAudit: false },
+  ];
+  await deploy(
+    prepareNetwork({ ...network, defaults: { ...network.defaults, destinationPolicies } }),
+  );
+  await sleep(60_000);
+  expect(peer.listUnsubscribed()).toEqual([]);
+
+  await subscriber.close();
+  await sleep(60_000);
+  for (const durable of (await admin.listDurables({ broker: "us" })).items)
+    await admin.deleteDurable(durable);
+  await sleep(60_000);
+  expect(peer.listUnsubscribed()).toEqual(["prices"]);
+});

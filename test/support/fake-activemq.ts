@@ -85,6 +85,12 @@ export async function connectAsActiveMq(port: number, options: ConnectorOptions)
       }
       return [...wanted.values()].toSorted();
     },
+    /** Lists the durable subscriptions that the gateway has deleted. */
+    listUnsubscribed: () =>
+      commands.flatMap((command) => {
+        const data = command.type === "MessageDispatch" ? command.message?.data : undefined;
+        return data?.type === "RemoveSubscriptionInfo" ? [data.subscriptionName] : [];
+      }),
     /** Lists the messages that the gateway has forwarded. None is answered until `answer`. */
     listMessages: () => commands.filter((each): each is WireMessage => each.type === "TextMessage"),
     answer({ commandId: correlationId }: WireMessage, error?: string): void {

@@ -64,7 +64,8 @@ export class PeerLink {
   #stopWatching: (() => void) | undefined;
   /** The plan and the virtual destinations' targets depend on the broker's configuration. */
   #hasNewConfig = true;
-  #planned: { readonly consumers: Consumers; readonly plan: Plan } | undefined;
+  #plannedFor: Consumers | undefined;
+  #current: Plan = { inflows: [], statics: [], outflows: [] };
   #timer: NodeJS.Timeout | undefined;
 
   /** Throws a `Refusal` if the broker cannot be a peer. */
@@ -153,7 +154,7 @@ export class PeerLink {
     try {
       if (this.#hasNewConfig) {
         await this.#copies.load();
-        this.#planned = undefined;
+        this.#plannedFor = undefined;
         this.#hasNewConfig = false;
       }
       const spanMq = await this.#spanMq.read();
@@ -173,14 +174,14 @@ export class PeerLink {
 
   /** Planning checks every destination, so a plan is reused. */
   #plan(consumers: Consumers): Plan {
-    if (this.#planned && isDeepStrictEqual(this.#planned.consumers, consumers))
-      return this.#planned.plan;
+    if (isDeepStrictEqual(this.#plannedFor, consumers)) return this.#current;
+    const { inflows } = this.#current;
     const copies = this.#copies;
-    const plan = copies.update(consumers, () =>
-      planFlows(this.#scope, consumers, (queue) => copies.allowsOutgoing(queue)),
+    this.#current = copies.update(consumers, () =>
+      planFlows(this.#scope, consumers, (queue) => copies.allowsOutgoing(queue), inflows),
     );
-    this.#planned = { consumers, plan };
-    return plan;
+    this.#plannedFor = consumers;
+    return this.#current;
   }
 
   /** A firewall can reset only ActiveMQ's end of the socket. Another login gets no such right. */

@@ -35,11 +35,16 @@ export interface Consumers {
 
 type Action = "send" | "consume";
 
-/** @param allowsQueue Whether the queue's messages may go to ActiveMQ. */
+/**
+ * @param allowsQueue Whether the queue's messages may go to ActiveMQ.
+ * @param current The inflows so far. A durable one stays for as long as SpanMQ has its subscription,
+ * whatever a deployment changes, because withdrawing it deletes its backlog at ActiveMQ.
+ */
 export function planFlows(
   scope: PeerScope,
   { spanMq, activeMq }: Consumers,
   allowsQueue: (queue: Destination) => boolean,
+  current: readonly Demand[],
 ): Plan {
   const { isDuplex, followsDemand, staticallyIncluded } = scope.connector;
   const statics = staticallyIncluded.map((destination) => ({
@@ -47,7 +52,8 @@ export function planFlows(
     isDurable: destination.isForcedDurable,
   }));
   const applications = dropUncarriedSelectors(scope, "send", spanMq);
-  const inflows = followsDemand ? selectPossible(scope, "send", applications) : [];
+  const durables = current.filter(({ isDurable }) => isDurable);
+  const inflows = followsDemand ? selectPossible(scope, "send", applications, durables) : [];
   const findApplications = indexDemand(applications);
   const consumed = selectPossible(
     scope,
@@ -101,7 +107,14 @@ export function checkAccess(
   return resolved;
 }
 
-function selectPossible(scope: PeerScope, action: Action, demands: readonly Demand[]): Demand[] {
+/** @param exempt The flows that no obstacle ends. */
+function selectPossible(
+  scope: PeerScope,
+  action: Action,
+  demands: readonly Demand[],
+  exempt: readonly Demand[] = [],
+): Demand[] {
+  const exemptKeys = new Set(exempt.map(toFlowKey));
   const carried = demands.flatMap((demand) =>
     selectCarried(scope.connector, demand.destination).map((destination) => ({
       ...demand,
@@ -109,7 +122,9 @@ function selectPossible(scope: PeerScope, action: Action, demands: readonly Dema
     })),
   );
   const distinct = new Map(carried.map((each) => [`${each.isAway} ${toFlowKey(each)}`, each]));
-  return [...distinct.values()].filter(({ destination }) => {
+  return [...distinct.values()].filter((demand) => {
+    if (exemptKeys.has(toFlowKey(demand))) return true;
+    const { destination } = demand;
     const obstacle = findObstacle(scope, action, destination);
     const direction = action === "send" ? "from" : "to";
     if (obstacle)
