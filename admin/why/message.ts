@@ -51,7 +51,8 @@ export async function peekMessage(network: AdminNetwork, request: WhyRequest): P
   const message = await findWaitingMessage(network, request);
   if (message) return message;
   throw invalidArgument(
-    `no message is waiting in ${request.destination} at ${request.from}: ask again without peek`,
+    `no message is waiting in ${request.destination} at ${request.from}: ` +
+      "ask from the broker that has the backlog (--from), or without peek",
   );
 }
 

@@ -161,7 +161,9 @@ async function runShow(
     return requireReachable(found);
   }
   for (const letter of items) print(formatDeadLetter(letter));
-  if (found.items.length + found.unreachable.length === 0) printStatus("No dead letters.");
+  if (items.length + found.unreachable.length === 0 && filters.length > 0)
+    printStatus(`No dead letter was found with ${escapeLine(filters.join(" "))}.`);
+  else if (found.items.length + found.unreachable.length === 0) printStatus("No dead letters.");
   for (const { broker, queues, letters } of found.items) {
     const { total, place } = describeQueues(broker, queues);
     const count = pluralize(Math.max(total, letters.length), "dead letter");

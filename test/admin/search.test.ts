@@ -73,3 +73,10 @@ test("why points to another broker's backlog only if it does not explain that br
     expect.stringMatching(/The queue at b holds 1\.$/),
   ]);
 });
+
+test("why suggests another broker if no message waits at the given one", async () => {
+  const request = { destination: "orders", from: "b", peek: true };
+  await expect(explainLiveFlow(createNetwork("has a stale count"), request)).rejects.toThrow(
+    "--from",
+  );
+});
