@@ -282,6 +282,8 @@ export interface AdminClient extends SpanMqAdmin {
   /**
    * Ends a queue's pauses, enables the event sources that they disabled, and returns them. At a
    * broker in `unreachable`, the queue may still be paused.
+   *
+   * @throws SpanMqError `DESTINATION_NOT_FOUND` if the queue is unknown and not paused.
    */
   resumeQueue(request: ResumeRequest): Promise<Listing<QueuePause>>;
   /** Lists the paused queues at each broker. */

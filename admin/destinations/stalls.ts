@@ -1,5 +1,6 @@
 import { formatGatewayClient, type Stall } from "../../core/presence/activity.ts";
 import type { ConsumerInfo } from "../types/destinations.ts";
+import { formatDuration } from "./duration.ts";
 
 export type StalledConsumer = ConsumerInfo & { readonly stalled: Stall };
 
@@ -48,11 +49,4 @@ export function describeStall(consumer: StalledConsumer): {
       `for ${duration} without acknowledging it, through the gateway on host ${place}.`,
     fix: `If its listener hangs, or it never commits or acknowledges, restart it. ${effect}`,
   };
-}
-
-function formatDuration(durationMs: number): string {
-  const seconds = Math.floor(durationMs / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  return minutes < 120 ? `${minutes} minutes` : `${Math.floor(minutes / 60)} hours`;
 }

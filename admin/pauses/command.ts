@@ -3,6 +3,7 @@ import { pauseRows } from "../../core/broker/state/rows.ts";
 import { findHomedQueue } from "../../core/config/homes.ts";
 import { isComposite } from "../../core/destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
+import { isFifo } from "../../core/destination/fifo.ts";
 import { isPattern } from "../../core/destination/filter.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import type { PauseRecord } from "../../core/model/records.ts";
@@ -37,7 +38,11 @@ export async function resumeQueue(
   request: ResumeRequest,
 ): Promise<Listing<QueuePause>> {
   const key = parseQueue("resumeQueue", request);
-  return changeBrokers(network, request, key, (broker) => resumeAt(broker, key));
+  const result = await changeBrokers(network, request, key, (broker) => resumeAt(broker, key));
+  // A pause can outlive its queue, so the name is checked only if nothing was paused.
+  if (result.items.length + result.unreachable.length === 0)
+    await requireQueue(network, request, key);
+  return result;
 }
 
 /** The row comes first, so that clients stop even if Lambda fails. */
@@ -51,13 +56,23 @@ async function pauseAt(
       code: "BROKER_TOO_OLD",
     });
   await storePause(broker, key, reason, []);
-  const failures: PauseWarning[] = [];
+  const warnings = checkOrder(broker, key);
   await disableSources(broker, key, reason).catch((error: unknown) => {
     const message = `The Lambda consumers at ${broker.config.broker} could not be stopped: ${describeFailure(error)}`;
-    failures.push({ kind: "lambda", message });
+    warnings.push({ kind: "lambda", message });
   });
   const pauses = await readPauses(broker, key);
-  return pauses.map((pause) => ({ ...pause, warnings: [...failures, ...pause.warnings] }));
+  return pauses.map((pause) => ({ ...pause, warnings: [...warnings, ...pause.warnings] }));
+}
+
+/** A handover waits only ten minutes for the messages that a pause holds. */
+function checkOrder({ config }: AdminBroker, key: string): PauseWarning[] {
+  const queue = toDestination(key);
+  if (!isFifo(queue) || findHomedQueue(config, queue)) return [];
+  const message =
+    `${key} has no home, so moving its consumers to another broker or private queue during the ` +
+    "pause can reorder its messages.";
+  return [{ kind: "order", message }];
 }
 
 /** Crash window: a mapping is stored before it is disabled, so a resume always finds it. */
@@ -105,8 +120,9 @@ async function resumeAt(broker: AdminBroker, key: string): Promise<QueuePause[]>
   if (!stored) return [];
   const uuids = stored.value.eventSources.map(({ uuid }) => uuid);
   const sources = uuids.length > 0 ? await listSettledSources(broker, key) : [];
-  const disabled = sources.filter(({ uuid, state }) => uuids.includes(uuid) && state !== "Enabled");
-  await switchSources(broker, disabled, true);
+  // Lambda's listing can lag, so a mapping that it shows as enabled may be disabled.
+  const paused = sources.filter(({ uuid }) => uuids.includes(uuid));
+  await switchSources(broker, paused, true);
   if ((await rows.tryWrite(key, undefined, stored)) === "conflict")
     throw concurrentChangeError(key);
   return [{ broker: broker.config.broker, destination: key, ...stored.value, warnings: [] }];
@@ -125,7 +141,7 @@ async function changeBrokers(
   return readBrokers(patient, hasHome ? {} : { broker: only }, change);
 }
 
-/** A mistyped name must not look like a successful pause. */
+/** A mistyped name must not look like a success. */
 async function requireQueue(
   network: AdminNetwork,
   { broker: only }: ResumeRequest,
@@ -150,7 +166,11 @@ function parseQueue(method: string, request: ResumeRequest): string {
   const key = toDestinationKey(destination);
   if (destination.kind === "queue" && !isPattern(destination) && !isComposite(destination))
     return key;
-  throw new SpanMqError(`${key} cannot be paused: name one queue, without wildcards or commas`, {
+  const reason =
+    destination.kind === "topic"
+      ? "only queues can be paused"
+      : "name one queue, without wildcards or commas";
+  throw new SpanMqError(`${key} cannot be paused: ${reason}`, {
     code: "INVALID_DESTINATION",
   });
 }

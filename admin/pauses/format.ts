@@ -1,4 +1,5 @@
 import { groupBy } from "../../core/group-by.ts";
+import { formatDuration } from "../destinations/duration.ts";
 import type { QueuePause } from "../types/pauses.ts";
 
 interface PauseSummary {
@@ -8,7 +9,7 @@ interface PauseSummary {
 }
 
 /** Describes a queue's pauses that have the same reason together, with the age of the oldest. */
-export function summarisePauses(pauses: readonly QueuePause[], now: number): PauseSummary[] {
+export function summarizePauses(pauses: readonly QueuePause[], now: number): PauseSummary[] {
   const groups = groupBy(pauses, ({ destination, reason }) => `${destination}\n${reason}`);
   return [...groups.values()].map((group) => {
     const oldest = group.reduce((a, b) => (b.pausedAt < a.pausedAt ? b : a));
@@ -18,22 +19,14 @@ export function summarisePauses(pauses: readonly QueuePause[], now: number): Pau
   });
 }
 
-/** Returns a sentence such as `queue://a has been paused at us for 5 min (reason: upgrade).` */
+/** Returns a sentence such as `queue://a has been paused at us for 5 minutes (reason: upgrade).` */
 export function describePause(
   { destination, reason, pausedAt }: Pick<QueuePause, "destination" | "reason" | "pausedAt">,
   brokers: string,
   now: number,
 ): string {
   const why = reason ? ` (reason: ${reason})` : "";
-  return `${destination} has been paused at ${brokers} for ${formatAge(now - pausedAt)}${why}.`;
-}
-
-function formatAge(ageMs: number): string {
-  const minutes = Math.floor(ageMs / 60_000);
-  const hours = Math.floor(minutes / 60);
-  if (minutes < 1) return "less than a minute";
-  if (hours < 1) return `${minutes} min`;
-  return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} days`;
+  return `${destination} has been paused at ${brokers} for ${formatDuration(now - pausedAt)}${why}.`;
 }
 
 export const pauseEffects =

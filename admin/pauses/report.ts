@@ -7,13 +7,13 @@ import type { AdminBroker } from "../brokers/broker.ts";
 import { createNameMatcher } from "../brokers/names.ts";
 import type { QueuePause } from "../types/pauses.ts";
 import type { Problem } from "../types/status.ts";
-import { describePause, summarisePauses } from "./format.ts";
+import { describePause, summarizePauses } from "./format.ts";
 import { listMixedQueues } from "./list.ts";
 
 /** Reports each pause once, however many brokers have it. An enabled event source is an error. */
 export function findPauseProblems(pauses: readonly QueuePause[], now: number): Problem[] {
   const problems: Problem[] = [];
-  for (const { destination, brokers, message } of summarisePauses(pauses, now)) {
+  for (const { destination, brokers, message } of summarizePauses(pauses, now)) {
     const [broker = ""] = brokers;
     const command = ["resume", destination, ...(brokers.length === 1 ? ["--broker", broker] : [])];
     problems.push({ kind: "backlog", broker, severity: "warning", message, command });
@@ -40,8 +40,8 @@ export async function explainPauses(
   const matches = createNameMatcher(key);
   return (await pauseRows(stateStore).list()).flatMap(({ id, value }) => {
     const text = describePause({ destination: id, ...value }, broker, Date.now());
-    const fix = `Resume ${id}. Without --broker, the command resumes it at every broker.`;
-    const command = ["resume", id, "--broker", broker];
+    const fix = `Resume ${id}. The command resumes it at every broker, unless you add --broker.`;
+    const command = ["resume", id];
     if (id === key) return createBlocker("paused", broker, text, fix, command);
     const held = listMixedQueues(connections, id).filter((each) => each.destinations.some(matches));
     if (held.length === 0) return [];

@@ -24,14 +24,22 @@ export interface QueuePause {
   readonly warnings: readonly PauseWarning[];
 }
 
-/** A consumer that a pause does not stop, or that it stops for other queues too. */
+/** A consumer that a pause does not stop, or a side effect of the pause. */
 export interface PauseWarning {
   /**
    * - `lambda`: an event source mapping is still enabled, or could not be read.
    * - `bridge`, `older-client`, `plain-consumer`: this consumer ignores pauses.
    * - `peer`: an ActiveMQ peer's consumers still receive the messages that are at ActiveMQ.
    * - `other-queues`: this consumer reads several queues through one private queue.
+   * - `order`: moving a consumer can reorder this FIFO queue. Only `pauseQueue` returns it.
    */
-  readonly kind: "lambda" | "bridge" | "older-client" | "plain-consumer" | "peer" | "other-queues";
+  readonly kind:
+    | "lambda"
+    | "bridge"
+    | "older-client"
+    | "plain-consumer"
+    | "peer"
+    | "other-queues"
+    | "order";
   readonly message: string;
 }

@@ -1,12 +1,17 @@
 import type { Command } from "commander";
-import type { Listing, QueuePause, ResumeRequest } from "../../admin/index.ts";
+import type { AdminClient, Listing, QueuePause, ResumeRequest } from "../../admin/index.ts";
 import { pauseEffects } from "../../admin/pauses/format.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { openAdmin } from "../network/connection.ts";
-import { parseSingleDestination } from "../terminal/arguments.ts";
+import { parseDestinationArgument } from "../terminal/arguments.ts";
 import { CliError } from "../terminal/errors.ts";
 import { escapeLine, print, printStatus, toJson } from "../terminal/output.ts";
-import { type AdminFlags, addAdminOptions, requireReachable } from "./command.ts";
+import {
+  type AdminFlags,
+  abandonPendingCalls,
+  addAdminOptions,
+  requireReachable,
+} from "./command.ts";
 
 const help = `
 Both commands apply to every broker, or to the one that --broker names. SPANMQ_BROKER does not
@@ -18,45 +23,52 @@ Examples:
   spanmq resume queue://orders.new
   spanmq pause queue://orders.new --broker eu`;
 
-export function addPauseCommands(program: Command): void {
+export function addPauseCommands(program: Command, open = openAdmin): void {
   const argument = [
     "<destination>",
     "queue://NAME, or a bare name",
-    parseSingleDestination,
+    parseDestinationArgument,
   ] as const;
-  const pause = program
+  const pause: Command = program
     .command("pause")
     .description("stop a queue's consumers, while its producers continue")
     .argument(...argument)
     .option("--reason <text>", "why the queue is paused, for status and the console")
-    .action(runPause);
+    .action(async (queue, flags) => runPause(await open(flags), queue, flags, pause));
   addAdminOptions(pause, help);
-  const resume = program
+  const resume: Command = program
     .command("resume")
     .description("let a paused queue's consumers receive again")
     .argument(...argument)
-    .action(runResume);
+    .action(async (queue, flags) => runResume(await open(flags), queue, flags, resume));
   addAdminOptions(resume, help);
 }
 
 async function runPause(
+  admin: AdminClient,
   queue: Destination,
   flags: AdminFlags & { readonly reason?: string },
   command: Command,
 ): Promise<void> {
-  const admin = await openAdmin(flags);
-  const result = await admin.pauseQueue({ ...toRequest(queue, command), reason: flags.reason });
+  const request = toRequest(queue, command);
+  const result = await admin.pauseQueue({ ...request, reason: flags.reason });
   const warnings = result.items.flatMap((pause) => pause.warnings);
   if (flags.json) print(toJson(result));
   else if (result.items.length > 0) print(`${formatResult("Paused", result)}\n${pauseEffects}`);
-  for (const { message } of warnings) printStatus(`warning: ${escapeLine(message)}`);
+  noteHome(request, result);
+  for (const message of new Set(warnings.map((each) => each.message)))
+    printStatus(`warning: ${escapeLine(message)}`);
   requireReachable(result, "may not be paused, so repeat the command");
   if (warnings.some(({ kind }) => kind === "lambda"))
     throw new CliError("A Lambda consumer may still receive. Repeat the command.");
 }
 
-async function runResume(queue: Destination, flags: AdminFlags, command: Command): Promise<void> {
-  const admin = await openAdmin(flags);
+async function runResume(
+  admin: AdminClient,
+  queue: Destination,
+  flags: AdminFlags,
+  command: Command,
+): Promise<void> {
   const request = toRequest(queue, command);
   const result = await admin.resumeQueue(request);
   if (flags.json) print(toJson(result));
@@ -64,7 +76,27 @@ async function runResume(queue: Destination, flags: AdminFlags, command: Command
     print(`${formatResult("Resumed", result)}\nClients and gateways receive within a minute.`);
   else if (result.unreachable.length === 0)
     print(escapeLine(`${request.destination} is not paused at ${request.broker ?? "any broker"}.`));
+  noteHome(request, result);
   requireReachable(result, "may still be paused, so repeat the command");
+  if (request.broker !== undefined) await warnOfOtherPauses(admin, request.destination);
+}
+
+/** Only a home makes a command reach a broker that `--broker` does not name. */
+function noteHome({ destination, broker }: ResumeRequest, result: Listing<QueuePause>): void {
+  const reached = [...result.items, ...result.unreachable];
+  if (broker !== undefined && reached.some((each) => each.broker !== broker))
+    printStatus(`${escapeLine(destination)} has a home, so the command applies to every broker.`);
+}
+
+async function warnOfOtherPauses(admin: AdminClient, destination: string): Promise<void> {
+  const { items, unreachable } = await admin.listPauses({ destination });
+  const brokers = items.map(({ broker }) => broker).join(", ");
+  const subject = `warning: ${escapeLine(destination)}`;
+  if (brokers)
+    printStatus(`${subject} stays paused at ${brokers}. Omit --broker to resume it everywhere.`);
+  for (const { broker } of unreachable)
+    printStatus(`${subject} may be paused at ${broker}, which is unreachable.`);
+  if (unreachable.length > 0) abandonPendingCalls();
 }
 
 function toRequest(queue: Destination, command: Command): ResumeRequest {
@@ -76,7 +108,8 @@ function toRequest(queue: Destination, command: Command): ResumeRequest {
 function formatResult(verb: string, { items }: Listing<QueuePause>): string {
   const lines = items.map(({ destination, broker, eventSources }) => {
     const functions = eventSources.map(({ functionName }) => functionName).join(", ");
-    const suffix = functions && `, including the Lambda consumers ${functions}`;
+    const noun = eventSources.length === 1 ? "consumer" : "consumers";
+    const suffix = functions && `, including the Lambda ${noun} ${functions}`;
     return escapeLine(`${verb} ${destination} at ${broker}${suffix}.`);
   });
   return lines.join("\n");

@@ -2,6 +2,7 @@ import { LambdaClient } from "@aws-sdk/client-lambda";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
 import { describePause } from "../../admin/pauses/format.ts";
+import { explainPauses } from "../../admin/pauses/report.ts";
 import { brokerFeatures } from "../../core/broker/features.ts";
 import { connectionRows, pauseRows } from "../../core/broker/state/rows.ts";
 import { stubClient } from "../support/stub.ts";
@@ -79,7 +80,7 @@ test("pauses every broker or one, and keeps the start and reason when repeated",
     kind: "backlog",
     broker: "us",
     severity: "warning",
-    message: "queue://orders has been paused at us for 5 min (reason: upgrade).",
+    message: "queue://orders has been paused at us for 5 minutes (reason: upgrade).",
     command: ["resume", destination, "--broker", "us"],
   });
   expect((await admin.resumeQueue({ destination })).items).toMatchObject([{ broker: "us" }]);
@@ -182,6 +183,33 @@ test("stores an event source before it is disabled, and again after a concurrent
   expect(listStates()).toEqual(["Enabled"]);
 });
 
+test("a resume enables a stored event source that a stale listing shows as enabled", async () => {
+  const { admin, hooks, addMapping } = start();
+  const mapping = addMapping("handler");
+  await admin.pauseQueue(request);
+  mapping.State = "Enabled";
+  hooks.beforeUpdate = vi.fn();
+  await admin.resumeQueue(request);
+  expect(hooks.beforeUpdate).toHaveBeenCalledWith(mapping.UUID);
+});
+
+test("a resume refuses an unknown queue, unless it is paused", async () => {
+  const { admin, us } = start();
+  const unknown = { destination: "queue://gone" };
+  await expect(admin.resumeQueue(unknown)).rejects.toMatchObject({ code: "DESTINATION_NOT_FOUND" });
+  const pause = { pausedAt: 0, eventSources: [] };
+  await pauseRows(us.stateStore).write(unknown.destination, pause, undefined);
+  expect((await admin.resumeQueue(unknown)).items).toHaveLength(1);
+  expect((await admin.resumeQueue({ destination })).items).toEqual([]);
+});
+
+test("why suggests a resume at every broker", async () => {
+  const { admin, eu } = start();
+  await admin.pauseQueue({ destination });
+  const [cause] = await explainPauses(eu, destination, [], 0);
+  expect(cause?.command).toEqual(["resume", destination]);
+});
+
 test("a resume waits for an event source that Lambda is still disabling", async () => {
   const { admin, addMapping } = start();
   const mapping = addMapping("handler");
@@ -231,8 +259,9 @@ test("status and a pause without event sources survive a failure of Lambda", asy
 });
 
 test.for([
-  [-5_000, "less than a minute"],
-  [3_900_000, "1 h 5 min"],
+  [-5_000, "0 s"],
+  [3_900_000, "65 minutes"],
+  [3 * 3_600_000, "3 hours"],
   [3 * 86_400_000, "3 days"],
 ] as const)("describes an age of %i ms", ([ageMs, text]) => {
   expect(describePause({ destination, pausedAt: 0 }, "us", ageMs)).toContain(` for ${text}.`);

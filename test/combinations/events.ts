@@ -170,9 +170,8 @@ async function pauseAndResume({ admin, plan }: World, traffic: Traffic): Promise
   const { items, unreachable } = await admin.pauseQueue({ destination });
   const warning = { "plain SDK": "plain-consumer", bridge: "bridge" }[consumer as string];
   expect(unreachable).toEqual([]);
-  expect(items.flatMap(({ warnings }) => warnings.map(({ kind }) => kind))).toEqual(
-    warning ? [warning] : [],
-  );
+  const kinds = items.flatMap(({ warnings }) => warnings.map(({ kind }) => kind));
+  expect(kinds.filter((kind) => kind !== "order")).toEqual(warning ? [warning] : []);
   await sleep(90_000);
   const entries = await traffic.send("paused");
   await sleep(minuteMs);

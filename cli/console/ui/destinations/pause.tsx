@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { pauseEffects, summarisePauses } from "../../../../admin/pauses/format.ts";
+import { pauseEffects, summarizePauses } from "../../../../admin/pauses/format.ts";
 import { ActionButton } from "../shared/action.tsx";
 import { call, type Output } from "../shared/api.ts";
 import { Notice, Result } from "../shared/elements.tsx";
@@ -63,7 +63,7 @@ export function PauseNotices({ pauses }: Pick<Props, "pauses">): VNode {
     <Result of={{ ...pauses, isLoading: false }}>
       {({ items }) => (
         <>
-          {summarisePauses(items, Date.now()).map(({ message }) => (
+          {summarizePauses(items, Date.now()).map(({ message }) => (
             <Notice key={message} tone="warning">
               {revealControls(message)}
             </Notice>
@@ -87,7 +87,7 @@ function describeResult(verb: string, { items, unreachable }: Output<"pauseQueue
   const brokers = items.map(({ broker }) => broker).join(", ");
   const text = [
     brokers ? `${verb} at ${brokers}.` : "Nothing was changed.",
-    ...warnings.map(({ message }) => message),
+    ...new Set(warnings.map(({ message }) => message)),
     ...unreachable.map(({ broker, error }) => `Try again for broker ${broker}: ${error}`),
   ].join(" ");
   if (unreachable.length > 0 || warnings.some(({ kind }) => kind === "lambda"))
