@@ -68,6 +68,7 @@ jobs:
           - outages
           - bank
           - programs
+          - activemq-suite
     steps:
       - uses: actions/checkout@v4
         with:

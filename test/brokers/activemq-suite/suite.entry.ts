@@ -13,7 +13,7 @@ import { readTestNames, testListFile } from "./test-list.ts";
 const help = `npm run activemq-suite -- [--only REGEX] [--server NAME] [--concurrency N]
 
 Runs ActiveMQ's own JMS tests through the gateway of a local broker, and prints how many pass.
-Exits with code 1 if a test fails that known-failures.ts does not list. Needs an idle machine.
+Exits with code 1 after a failure that known-failures.ts does not list. Needs an idle machine.
 
   --only REGEX     run the tests of tests.txt whose names match (default: all)
   --server NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
@@ -22,7 +22,7 @@ Exits with code 1 if a test fails that known-failures.ts does not list. Needs an
 
 await runCommand(help, ["only", "server", "concurrency"], async (flags) => {
   const { names, usesGateway, concurrency } = parseOptions(flags);
-  const findExcuse = (name: string) => (usesGateway ? findDifference(name) : undefined);
+  const explain = (result: TestResult) => (usesGateway ? findDifference(result) : undefined);
 
   process.env.POWERTOOLS_METRICS_DISABLED = "true";
   prepareActiveMqSuite(testListFile);
@@ -30,11 +30,11 @@ await runCommand(help, ["only", "server", "concurrency"], async (flags) => {
   const results = await runTests(names, {
     url: server.url,
     concurrency,
-    onResult: (result) => print(describeResult(result, findExcuse(result.name)?.documentedAs)),
+    onResult: (result) => print(describeResult(result, explain(result)?.documentedAs)),
   }).finally(server.stop);
 
   const failed = results.filter(({ error }) => error !== undefined);
-  const unexpected = failed.filter(({ name }) => !findExcuse(name));
+  const unexpected = failed.filter((result) => !explain(result));
   for (const { name } of unexpected) print(`Unexpected failure: ${name}`);
   print(
     `${results.length - failed.length} of ${results.length} passed, ` +
