@@ -10,17 +10,17 @@ import { runTests, type TestResult } from "./run-tests.ts";
 import { startActiveMq, startSpanMq } from "./servers.ts";
 import { readTestNames, testListFile } from "./test-list.ts";
 
-const help = `npm run activemq-suite -- [--only REGEX] [--server NAME] [--concurrency N]
+const help = `npm run activemq-suite -- [--only REGEX] [--target NAME] [--concurrency N]
 
 Runs ActiveMQ's own JMS tests through the gateway of a local broker, and prints how many pass.
 Exits with code 1 after a failure that known-failures.ts does not list. Needs an idle machine.
 
   --only REGEX     run the tests of tests.txt whose names match (default: all)
-  --server NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
+  --target NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
   --concurrency N  how many tests run at once (default: 5)
   --help           show this help`;
 
-await runCommand(help, ["only", "server", "concurrency"], async (flags) => {
+await runCommand(help, ["only", "target", "concurrency"], async (flags) => {
   const { names, usesGateway, concurrency } = parseOptions(flags);
   const explain = (result: TestResult) => (usesGateway ? findDifference(result) : undefined);
 
@@ -43,15 +43,15 @@ await runCommand(help, ["only", "server", "concurrency"], async (flags) => {
   if (unexpected.length > 0) process.exitCode = 1;
 });
 
-function parseOptions({ only = "", server = "spanmq", concurrency = "5" }: Flags) {
-  if (server !== "spanmq" && server !== "activemq")
-    throw new TypeError(`--server ${server}: must be spanmq or activemq`);
+function parseOptions({ only = "", target = "spanmq", concurrency = "5" }: Flags) {
+  if (target !== "spanmq" && target !== "activemq")
+    throw new TypeError(`--target ${target}: must be spanmq or activemq`);
   const pattern = new RegExp(only);
   const names = readTestNames().filter((name) => pattern.test(name));
   if (names.length === 0) throw new TypeError(`--only ${only}: no test matches`);
   return {
     names,
-    usesGateway: server === "spanmq",
+    usesGateway: target === "spanmq",
     concurrency: Math.max(1, parseWholeNumber("concurrency", concurrency)),
   };
 }
