@@ -11,8 +11,89 @@ export interface KnownDifference {
   readonly varies?: readonly string[];
 }
 
+/** A whole run must pass this many tests, however those below vary. */
+export const minPassedCount = 315;
+
 /** Any other failure through the gateway is a regression. */
-export const knownDifferences: readonly KnownDifference[] = [];
+export const knownDifferences: readonly KnownDifference[] = [
+  {
+    documentedAs: "Can deliver them in another order",
+    // These tests compare the order only after they have counted every message.
+    symptom: /ComparisonFailure: Message: \d+ expected:<Text for message/,
+    varies: [
+      "JmsDurableQueueWildcardSendReceiveTest#testSendReceive",
+      "JmsDurableTopicSendReceiveTest#testSendReceive",
+      "JmsDurableTopicSendReceiveTest#testSendWhileClosed",
+      "JmsDurableTopicWildcardSendReceiveTest#testSendReceive",
+      "JmsQueueCompositeSendReceiveTest#testSendReceive",
+      "JmsQueueSendReceiveTest#testSendReceive",
+      "JmsQueueSendReceiveTwoConnectionsTest#testSendReceive",
+      "JmsQueueSendReceiveUsingTwoSessionsTest#testSendReceive",
+      "JmsQueueTopicCompositeSendReceiveTest#testSendReceive",
+      "JmsQueueWildcardSendReceiveTest#testSendReceive",
+      "JmsTopicCompositeSendReceiveTest#testSendReceive",
+      "JmsTopicSendReceiveSubscriberTest#testSendReceive",
+      "JmsTopicSendReceiveTest#testSendReceive",
+      "JmsTopicSendReceiveWithTwoConnectionsTest#testSendReceive",
+      "JmsTopicWildcardSendReceiveTest#testSendReceive",
+      "test.JmsTopicSendReceiveWithTwoConnectionsAndByteSelectorTest#testSendReceive",
+      "usecases.CompositeConsumeTest#testSendReceive",
+      "usecases.PublishOnDurableTopicConsumedMessageTest#testSendReceive",
+      "usecases.PublishOnQueueConsumedMessageInTransactionTest#testSendReceive",
+      "usecases.PublishOnQueueConsumedMessageTest#testSendReceive",
+      "usecases.PublishOnTopicConsumedMessageTest#testSendReceive",
+    ],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
+    symptom: /ComparisonFailure: .*expected:<Msg\[\d\]> but was:<Msg\[\d\]>/,
+    varies: ["ZeroPrefetchConsumerTest#testManyMessageConsumerWithSendNoTransaction"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
+    symptom: /newAppId is \d+ expected \d+/,
+    varies: ["usecases.PriorityRedeliveryOrderTest#testMessageDeliveryOrderAfterPrefetch"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
+    // A browser lists the messages by their timestamps, and the consumer gets another order.
+    symptom: /ComparisonFailure: .*JmsQueueBrowserTest.java:407/,
+    varies: ["JmsQueueBrowserTest#testQueueBrowserWith2Consumers"],
+  },
+  {
+    documentedAs: "Makes several AWS calls for each message",
+    // It sends and receives 10,000 messages, one at a time.
+    symptom: /^unfinished after 300 seconds \[QueueConsumerPriorityTest.java:8[78]\]/,
+    varies: ["QueueConsumerPriorityTest#testQueueConsumerPriority"],
+  },
+  {
+    documentedAs: "Shows a sample of up to 1,000",
+    symptom: /expected:<4096> but was:<1000>/,
+    fails: ["JmsQueueBrowserTest#testLargeNumberOfMessages"],
+  },
+  {
+    documentedAs: "misses a message that expires meanwhile",
+    symptom: /expected:<(1|50)> but was:<0>/,
+    fails: [
+      "JmsQueueBrowserExpirationTest#testBrowsingExpiration",
+      "JmsQueueBrowserExpirationTest#testDoNotReceiveExpiredMessage",
+    ],
+  },
+  {
+    documentedAs: "Delivers the same body uncompressed",
+    symptom: /MessageCompressionTest.java:(155|172)|CompressedMessageTest.java:138/,
+    fails: [
+      "command.MessageCompressionTest#testBytesMessageCompression",
+      "command.MessageCompressionTest#testTextMessageCompression",
+      "usecases.ConsumeUncompressedCompressedMessageTest#testReceiveAndResendWithCompressionOff",
+    ],
+  },
+  {
+    documentedAs: "`DestinationSource` lists no queues or topics",
+    symptom: /Destination discovered/,
+    fails: ["RemoveDestinationTest#testRemoveQueue"],
+  },
+];
 
 /** Returns the documented difference that explains a failure. */
 export function findDifference({ name, error }: TestResult): KnownDifference | undefined {

@@ -5,7 +5,7 @@ import {
   runCommand,
 } from "../../support/histories/seeded-command.ts";
 import { prepareActiveMqSuite } from "../support/java.ts";
-import { findDifference } from "./known-failures.ts";
+import { findDifference, minPassedCount } from "./known-failures.ts";
 import { runTests, type TestResult } from "./run-tests.ts";
 import { startActiveMq, startSpanMq } from "./servers.ts";
 import { readTestNames, testListFile } from "./test-list.ts";
@@ -13,7 +13,8 @@ import { readTestNames, testListFile } from "./test-list.ts";
 const help = `npm run activemq-suite -- [--only REGEX] [--target NAME] [--concurrency N]
 
 Runs ActiveMQ's own JMS tests through the gateway of a local broker, and prints how many pass.
-Exits with code 1 after a failure that known-failures.ts does not list. Needs an idle machine.
+Exits with code 1 after a failure that known-failures.ts does not list, or if a whole run passes
+fewer than ${minPassedCount} tests. Needs Java, Maven and an idle machine.
 
   --only REGEX     run the tests of tests.txt whose names match (default: all)
   --target NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
@@ -35,12 +36,15 @@ await runCommand(help, ["only", "target", "concurrency"], async (flags) => {
 
   const failed = results.filter(({ error }) => error !== undefined);
   const unexpected = failed.filter((result) => !explain(result));
+  const passedCount = results.length - failed.length;
+  const passesTooFew = flags.only === undefined && passedCount < minPassedCount;
   for (const { name } of unexpected) print(`Unexpected failure: ${name}`);
+  if (passesTooFew) print(`At least ${minPassedCount} tests must pass.`);
   print(
-    `${results.length - failed.length} of ${results.length} passed, ` +
+    `${passedCount} of ${results.length} passed, ` +
       `${failed.length - unexpected.length} known failures, ${unexpected.length} unexpected`,
   );
-  if (unexpected.length > 0) process.exitCode = 1;
+  if (unexpected.length > 0 || passesTooFew) process.exitCode = 1;
 });
 
 function parseOptions({ only = "", target = "spanmq", concurrency = "5" }: Flags) {
