@@ -74,7 +74,7 @@ public final class ClassPatcher {
         .insertBefore("if (Hooks.discardForeignDeadLetter($0.session, $1)) return;");
   }
 
-  /** A message that the client already holds waits only for its redelivery delay, which stays exact. */
+  /** A receive needs no more time if the client holds a message, so it stays exact for tests of delays. */
   private void extendReceives() throws Exception {
     editActiveMq("ActiveMQMessageConsumer")
         .getDeclaredMethod("receive", new CtClass[] {CtClass.longType})

@@ -9,6 +9,8 @@ export interface KnownDifference {
   readonly fails?: readonly string[];
   /** These tests pass in some runs. */
   readonly varies?: readonly string[];
+  /** The runner causes these failures, so they occur against a real broker too. */
+  readonly affectsActiveMq?: boolean;
 }
 
 /** A whole run must pass this many tests, however those below vary. */
@@ -92,6 +94,16 @@ export const knownDifferences: readonly KnownDifference[] = [
     documentedAs: "`DestinationSource` lists no queues or topics",
     symptom: /Destination discovered/,
     fails: ["RemoveDestinationTest#testRemoveQueue"],
+  },
+  {
+    documentedAs: "Two tests of redelivery delays can fail on ActiveMQ too",
+    // They expect a short receive to end before a redelivery, and the runner can lengthen it.
+    symptom: /Expected: <null> but was: .*text = 1st/s,
+    varies: [
+      "RedeliveryPolicyTest#testExponentialRedeliveryPolicyDelaysDeliveryOnRollback",
+      "RedeliveryPolicyTest#testNormalRedeliveryPolicyDelaysDeliveryOnRollback",
+    ],
+    affectsActiveMq: true,
   },
 ];
 

@@ -32,7 +32,7 @@ export async function startSpanMq(testCount: number): Promise<Server> {
   return { url: network.openwireUrls.us ?? "", stop: () => network.stop() };
 }
 
-/** Starts a real ActiveMQ broker, to show that the runner itself fails no test. */
+/** Starts a real ActiveMQ broker, to show which failures the runner itself causes. */
 export async function startActiveMq(): Promise<Server> {
   const port = await findFreePort();
   const java = await startJava("ReferenceBroker", { port }, { project: "openwire" });

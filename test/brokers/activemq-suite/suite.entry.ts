@@ -5,7 +5,7 @@ import {
   runCommand,
 } from "../../support/histories/seeded-command.ts";
 import { prepareActiveMqSuite } from "../support/java.ts";
-import { findDifference, minPassedCount } from "./known-failures.ts";
+import { findDifference, type KnownDifference, minPassedCount } from "./known-failures.ts";
 import { runTests, type TestResult } from "./run-tests.ts";
 import { startActiveMq, startSpanMq } from "./servers.ts";
 import { readTestNames, testListFile } from "./test-list.ts";
@@ -17,13 +17,17 @@ Exits with code 1 after a failure that known-failures.ts does not list, or if a 
 fewer than ${minPassedCount} tests. Needs Java, Maven and an idle machine.
 
   --only REGEX     run the tests of tests.txt whose names match (default: all)
-  --target NAME    spanmq, or activemq for a real broker, where no test may fail (default: spanmq)
+  --target NAME    spanmq, or activemq for a real broker (default: spanmq)
   --concurrency N  how many tests run at once (default: 5)
   --help           show this help`;
 
 await runCommand(help, ["only", "target", "concurrency"], async (flags) => {
   const { names, usesGateway, concurrency } = parseOptions(flags);
-  const explain = (result: TestResult) => (usesGateway ? findDifference(result) : undefined);
+
+  function explain(result: TestResult): KnownDifference | undefined {
+    const difference = findDifference(result);
+    return usesGateway || difference?.affectsActiveMq ? difference : undefined;
+  }
 
   process.env.POWERTOOLS_METRICS_DISABLED = "true";
   prepareActiveMqSuite(testListFile);
