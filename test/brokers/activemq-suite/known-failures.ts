@@ -63,6 +63,12 @@ export const knownDifferences: readonly KnownDifference[] = [
     varies: ["JmsQueueBrowserTest#testQueueBrowserWith2Consumers"],
   },
   {
+    documentedAs: "Can deliver them in another order",
+    // A message that arrives after the one that closes its group opens the group again.
+    symptom: /not all message groups closed for consumer/,
+    varies: ["usecases.MessageGroupCloseTest#testNewConsumer"],
+  },
+  {
     documentedAs: "Makes several AWS calls for each message",
     // It sends and receives 10,000 messages, one at a time.
     symptom: /^unfinished after 300 seconds \[QueueConsumerPriorityTest.java:8[78]\]/,
