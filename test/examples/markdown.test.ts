@@ -19,7 +19,7 @@ describe.for(pages)("%s", (page) => {
     expect({
       links: listLinks(page).filter((link) => !linkResolves(link)),
       paths: findAll(text, sourcePath).filter((path) => !existsSync(path)),
-      scripts: findAll(text, /npm run (\w[\w:]*)/g).filter((name) => !(name in manifest.scripts)),
+      scripts: findAll(text, /npm run (\w[\w:-]*)/g).filter((name) => !(name in manifest.scripts)),
     }).toEqual({ links: [], paths: [], scripts: [] });
   });
 
