@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { numbered } from "../../client/fake-broker.ts";
 import type { OpenWireConsumer } from "../../support/openwire-client.ts";
 import { startOpenWire } from "../openwire/start.ts";
@@ -77,6 +77,17 @@ describe("beside a plain consumer", () => {
     broker.enqueue(["later"]);
     await soon(() => texts(plain)).toEqual(["later"]);
   });
+
+  test.for([{ isExclusive: true }, { priority: 9 }])(
+    "one with %j opens only after it has asked the broker for its route",
+    async (info) => {
+      const { broker, client } = await startOpenWire();
+      await client.consume("orders");
+      const read = vi.spyOn(broker.context.stateStore, "read");
+      await client.consume("orders", info);
+      expect(read.mock.calls.map(([kind]) => kind)).toContain("connection");
+    },
+  );
 
   test("the rules apply to a temporary queue too", async () => {
     const { broker, client } = await startOpenWire();

@@ -156,6 +156,30 @@ test("postpones and reports a message that another prefetcher's exclusive reader
   expect([await verdict, stuck]).toEqual([{ later: 10_000 }, ["stuck"]]);
 });
 
+test("keeps a message for its group's busy owner for 30 seconds", async () => {
+  const { prefetcher } = startPrefetcher(1);
+  const handle = () => prefetcher.handle(toReceivedMessage(aMessage({ groupId: "g" }), 1));
+  void handle();
+  Object.assign(prefetcher.listReaders()[0] ?? {}, { credit: 0 });
+  const returnedAt = handle().then(() => Date.now());
+  await advance(31_000);
+  expect(await returnedAt).toBe(30_000);
+});
+
+test("remembers the owners of the 10,000 groups that were used last", () => {
+  const competitors = new Competitors();
+  const owner = competitors.add(startPrefetcher(1).prefetcher.listReaders()[0] as Reader);
+  const message = aMessage();
+  const ofGroup = (group: number) => ({ ...message, groupId: String(group) });
+  for (const group of [...Array(10_000).keys(), 0, 10_000])
+    competitors.assign(owner, ofGroup(group));
+  expect([0, 1, 2].map((group) => competitors.findOwner(ofGroup(group)))).toEqual([
+    owner,
+    undefined,
+    owner,
+  ]);
+});
+
 test("polls briefly while it holds a message, so that closing aborts no poll", async () => {
   const broker = new FakeBroker();
   const { prefetcher } = startPrefetcher(10);
