@@ -20,6 +20,7 @@ export interface GatewayClient {
 export interface GatewayClients {
   /** The first ten. Connections with the same login and address count as one. */
   readonly listed: readonly GatewayClient[];
+  /** How many there are, including those that are not listed. */
   readonly count: number;
 }
 
