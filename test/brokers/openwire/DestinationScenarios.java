@@ -3,6 +3,8 @@ import static jakarta.jms.Session.*;
 import jakarta.jms.*;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.command.ActiveMQTopic;
 
 /** Names, subscriptions and temporary destinations. */
@@ -92,7 +94,7 @@ class DestinationScenarios extends Scenario {
     var session = open(CLIENT_ACKNOWLEDGE);
     for (var queue : List.of(queue(), session.createTemporaryQueue())) {
       var consumer = session.createConsumer(queue);
-      send(queue, "a", "b");
+      send(session, queue, "a", "b");
       for (var left = 2; left > 0; left--) consumer.receive(ARRIVAL_MS);
       observed.addAll(browse(session, queue));
     }
@@ -164,13 +166,24 @@ class DestinationScenarios extends Scenario {
     }
   }
 
+  /** ActiveMQ tells a connection in the background which temporary destinations exist. */
+  private static void waitForAdvisory(ActiveMQConnection connection, Destination temporary, boolean exists)
+      throws InterruptedException {
+    var deadline = System.currentTimeMillis() + ARRIVAL_MS;
+    while (connection.isDeleted((ActiveMQDestination) temporary) == exists && System.currentTimeMillis() < deadline) {
+      Thread.sleep(20);
+    }
+  }
+
   void deletedTemporaryQueue() throws Exception {
     var owner = connect();
     var temporary = open(owner, AUTO_ACKNOWLEDGE).createTemporaryQueue();
-    var other = open(AUTO_ACKNOWLEDGE);
+    var otherConnection = connect();
+    var other = open(otherConnection, AUTO_ACKNOWLEDGE);
+    waitForAdvisory(otherConnection, temporary, true);
     observed.add(attempt(() -> send(other, temporary, "a")));
     owner.close();
-    Thread.sleep(SILENCE_MS);
+    waitForAdvisory(otherConnection, temporary, false);
     observed.add(attempt(() -> send(other, temporary, "b")).equals("ok"));
   }
 }
