@@ -21,6 +21,7 @@ const folders = [
 ];
 const files = [
   "package.json",
+  "package-lock.json",
   "tsconfig.json",
   "tsconfig.build.json",
   "vitest.config.ts",
