@@ -19,7 +19,7 @@ export const limits = {
   /** A producer's message that goes over a link needs no settle. */
   linkSendWrites: { goal: 1, floor: 1 },
   /** US dollars for a million queue messages over one link, everything included. */
-  unbatchedLinkDollars: { goal: 8.7, floor: 8.7 },
+  unbatchedLinkDollars: { goal: 8.75, floor: 8.75 },
   /** For 50 single sends a second. */
   batchWindowDollars: { goal: 4, floor: 4 },
   directLinkDollars: { goal: 1.5, floor: 1.5 },

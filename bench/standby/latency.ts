@@ -47,18 +47,22 @@ export function modelLatency(seconds: number): Promise<Figure[]> {
   return runOnModelNetwork(scenario, { configuration: networks.protected });
 }
 
-/** Counts calls to a standby's resources, and a client's reads of the broker after connecting. */
+const watchIntervalMs = 30_000;
+
+/** Counts calls to a standby's resources, and any read of the broker beyond two a minute. */
 export function countUnprotectedCalls(seconds: number): Promise<Figure[]> {
   const scenario = async (network: ModelNetwork): Promise<Figure[]> => {
     const { cloud } = network;
-    // The producer reads the broker once, to connect.
-    const expectedReads = 1;
+    // The producer reads the broker to connect. It and the consumer then follow deployments.
+    const allowedReads = 1 + 2 * Math.ceil((seconds * 1_000) / watchIntervalMs);
+    let reads = 0;
     let calls = 0;
     const count = ({ service, input }: Call): void => {
       const { QueueUrl = "", Key } = input as { QueueUrl?: string; Key?: object };
       const readsBroker =
         !cloud.inFunction.getStore() && JSON.stringify(Key ?? {}).includes("broker#");
-      if (service === "s3" || /journal|pending|standby/.test(QueueUrl) || readsBroker) calls += 1;
+      if (readsBroker) reads += 1;
+      else if (service === "s3" || /journal|pending|standby/.test(QueueUrl)) calls += 1;
     };
     const traffic = { queue: "sync.jobs", perSecond: 1, seconds, batchSize: 1 };
     await runTraffic(network, traffic, (send) => {
@@ -66,7 +70,8 @@ export function countUnprotectedCalls(seconds: number): Promise<Figure[]> {
       return sendAndSettle(send);
     });
     const what = "standby calls in a network without a standby";
-    return [{ what, value: calls - expectedReads, unit: "calls", atLeast: 0, atMost: 0 }];
+    const value = calls + Math.max(0, reads - allowedReads);
+    return [{ what, value, unit: "calls", atLeast: 0, atMost: 0 }];
   };
   return runOnModelNetwork(scenario, { configuration: networks.unprotected });
 }
