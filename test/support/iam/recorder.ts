@@ -4,7 +4,7 @@ import { accountId } from "../../../local/resources/resource-type.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { type ResolvedTemplate, resolveResources } from "../template/deployed.ts";
 import type { Caller } from "../template/policy.ts";
-import { reportDenial } from "./denials.ts";
+import { reportDenial, withdrawDenial } from "./denials.ts";
 import type { DefaultRole, Observation } from "./observer.ts";
 import { type Access, getResourceArn, listAccesses, type SdkCall } from "./requests.ts";
 import { type Principal, ResourceRegistry, type TrustStatement } from "./resources.ts";
@@ -21,6 +21,8 @@ const templates: ResolvedTemplate[] = [];
 const principalsByToken = new Map<string, Principal>();
 const defaultRoles = new Map<string, Principal | undefined>();
 const recorded = new Map<string, RecordedAccess>();
+/** The denied accesses to resources that did not exist, by their denial. */
+const earlyAccesses = new Map<string, { principal: Principal; access: Access }>();
 
 /** Registers a stack, or reports what AWS would deny of a call. */
 export function checkObservation(observation: Observation): void {
@@ -84,10 +86,20 @@ function addStack({ name, region, template: { Resources: resources } }: Stack): 
   templates.push(template);
   registry.addTemplate(template);
   defaultRoles.clear();
+  withdrawEarlyDenials();
   checkEventSources(template);
   for (const { properties } of template.ofType("AWS::Lambda::Function")) {
     checkAccess(lambda, { action: "sts:AssumeRole", resource: properties.Role });
     principalsByToken.set(properties.FunctionName, getRole(properties.Role, [template]));
+  }
+}
+
+/** Stacks start in turn, so a broker can call a peer that does not exist yet. It tries again. */
+function withdrawEarlyDenials(): void {
+  for (const [denial, { principal, access }] of earlyAccesses) {
+    if (!registry.has(access.resource)) continue;
+    earlyAccesses.delete(denial);
+    if (registry.listDenials(principal, access).length === 0) withdrawDenial(denial);
   }
 }
 
@@ -156,5 +168,8 @@ function checkAccess(principal: Principal, access: Access): void {
   const needed = deletesMissingQueue(access)
     ? { ...access, action: "sqs:GetQueueAttributes" }
     : access;
-  for (const denial of registry.listDenials(principal, needed)) reportDenial(denial);
+  for (const denial of registry.listDenials(principal, needed)) {
+    reportDenial(denial);
+    if (!registry.has(needed.resource)) earlyAccesses.set(denial, { principal, access: needed });
+  }
 }
