@@ -9,3 +9,4 @@ export type { GatewayAccess, GatewayOptions } from "./options.ts";
 export { createGateway, type Gateway, type SpanMqGateway } from "./runtime/create.ts";
 export type { GatewayStatus } from "./runtime/monitoring.ts";
 export type { GatewayUser } from "./users.ts";
+export type { GatewayWarningCode } from "./warning.ts";

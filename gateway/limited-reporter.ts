@@ -1,4 +1,5 @@
 import { escapeInvisible } from "../core/config/schema/display.ts";
+import { createWarning, type GatewayWarningCode } from "./warning.ts";
 
 /** Anyone who reaches a port can cause these reports, so they are limited. */
 const maxReportsPerMinute = 20;
@@ -8,7 +9,10 @@ const maxTextLength = 1_000;
  * Returns a function that reports at most 20 texts a minute, and each only once in that minute. A
  * text can quote a client, so it is shortened and kept on one line.
  */
-export function createLimitedReporter(onProblem: (problem: Error) => void): (text: string) => void {
+export function createLimitedReporter(
+  code: GatewayWarningCode,
+  onProblem: (problem: Error) => void,
+): (text: string) => void {
   const reported = new Set<string>();
   let currentMinute = 0;
   return (raw) => {
@@ -20,6 +24,8 @@ export function createLimitedReporter(onProblem: (problem: Error) => void): (tex
     if (reported.has(text)) return;
     reported.add(text);
     const isLast = reported.size === maxReportsPerMinute;
-    onProblem(new Error(isLast ? `${text}. Further ones in this minute are not logged` : text));
+    onProblem(
+      createWarning(code, isLast ? `${text}. Further ones in this minute are not logged` : text),
+    );
   };
 }

@@ -8,6 +8,8 @@ import { readWithinLimit } from "../../infra/config/load-file.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
 
 const usersVariable = "SPANMQ_GATEWAY_USERS";
+const certVariable = "SPANMQ_GATEWAY_TLS_CERT";
+const keyVariable = "SPANMQ_GATEWAY_TLS_KEY";
 const usersAdvice = 'write { "username": "...", "password": "..." }, or a list of 1 to 100 of them';
 
 /** Reads the file, or else the variable. A variable that is set but empty is an error. */
@@ -17,14 +19,23 @@ export async function loadUsers(path: string | undefined): Promise<GatewayOption
   return text === undefined ? undefined : parseUsers(usersVariable, Buffer.from(text));
 }
 
+/** Reads each part from its file, or else from its variable. */
 export async function loadTls(
   certPath: string | undefined,
   keyPath: string | undefined,
 ): Promise<GatewayOptions["tls"]> {
-  if (certPath === undefined && keyPath === undefined) return undefined;
-  if (certPath === undefined || keyPath === undefined)
-    throw new CliError("TLS needs both --tls-cert and --tls-key.", exitCodes.usage);
-  return { cert: await readPem("--tls-cert", certPath), key: await readPem("--tls-key", keyPath) };
+  const hasCert = (certPath ?? process.env[certVariable]) !== undefined;
+  const hasKey = (keyPath ?? process.env[keyVariable]) !== undefined;
+  if (!hasCert && !hasKey) return undefined;
+  if (!hasCert || !hasKey)
+    throw new CliError(
+      `TLS needs both --tls-cert (or ${certVariable}) and --tls-key (or ${keyVariable}).`,
+      exitCodes.usage,
+    );
+  return {
+    cert: certPath === undefined ? getPem(certVariable) : await readPem("--tls-cert", certPath),
+    key: keyPath === undefined ? getPem(keyVariable) : await readPem("--tls-key", keyPath),
+  };
 }
 
 function parseUsers(source: string, bytes: Buffer): GatewayOptions["users"] {
@@ -47,6 +58,13 @@ function parseJson(source: string, bytes: Buffer): unknown {
     const problem = isEncoding ? "save the file as UTF-8" : `invalid JSON; ${usersAdvice}`;
     throw new CliError(`${source}${line}: ${problem}`, exitCodes.usage);
   }
+}
+
+function getPem(variable: string): string {
+  // A secret that was pasted into a JSON field often has escaped line breaks. PEM has no backslash.
+  const pem = (process.env[variable] ?? "").replaceAll(/(?:\\r)?\\n/g, "\n");
+  if (pem.includes("-----BEGIN ")) return pem;
+  throw new CliError(`${variable} must hold PEM text, and not a file's path.`, exitCodes.usage);
 }
 
 async function readPem(flag: string, path: string): Promise<string> {

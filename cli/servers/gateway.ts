@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { describeFailure } from "../../core/error-text.ts";
 import type { GatewayAccess, GatewayOptions, SpanMqGateway } from "../../gateway/index.ts";
 import { defaultLimits } from "../../gateway/limits.ts";
+import { createWarning } from "../../gateway/warning.ts";
 import {
   addConnectionOptions,
   type ConnectionFlags,
@@ -97,8 +98,8 @@ export function addGatewayCommand(program: Command): void {
       (name: string, earlier: readonly string[] = []) => [...earlier, name],
     )
     .option("--users-file <file>", "JSON file of the logins that clients must use")
-    .option("--tls-cert <file>", "PEM certificate chain")
-    .option("--tls-key <file>", "PEM private key")
+    .option("--tls-cert <file>", "PEM certificate chain (or its text in SPANMQ_GATEWAY_TLS_CERT)")
+    .option("--tls-key <file>", "PEM private key (or its text in SPANMQ_GATEWAY_TLS_KEY)")
     .option("--allow-plaintext", "accept passwords from other machines without TLS")
     .option("--limit <name=value>", "change a limit; repeatable", addLimit)
     .option(
@@ -155,9 +156,9 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
     print(flags.json ? toJson({ time, ...fields }) : escapeLine(`${time} ${text}`));
   }
 
-  function onProblem({ message, cause }: Error): void {
+  function onProblem({ message, cause, code = "UNKNOWN" }: Error & { code?: string }): void {
     const detail = cause === undefined ? message : `${message} (${describeFailure(cause)})`;
-    if (flags.json) log({ event: "warning", detail }, detail);
+    if (flags.json) log({ event: "warning", code, detail }, detail);
     else printStatus(escapeLine(`${new Date().toISOString()} warning: ${detail}`));
   }
 
@@ -226,8 +227,9 @@ async function startGateway(
   const { usersFile, tlsCert, tlsKey } = flags;
   const { users, tls } = options;
   if (usersFile) watch([usersFile], { users }, async () => ({ users: await loadUsers(usersFile) }));
-  if (tlsCert && tlsKey)
-    watch([tlsCert, tlsKey], { tls }, async () => ({ tls: await loadTls(tlsCert, tlsKey) }));
+  const tlsFiles = [tlsCert, tlsKey].filter((path) => path !== undefined);
+  if (tlsFiles.length > 0)
+    watch(tlsFiles, { tls }, async () => ({ tls: await loadTls(tlsCert, tlsKey) }));
   return gateway;
 }
 
@@ -253,7 +255,7 @@ export function createReloader(
       onReload();
     } catch (error) {
       const text = `the gateway keeps the previous ${paths.join(" and ")}: ${describeFailure(error)}`;
-      if (text !== reported) onProblem(new Error(text));
+      if (text !== reported) onProblem(createWarning("RELOAD_FAILED", text));
       reported = text;
     }
   };

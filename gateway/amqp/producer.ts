@@ -2,6 +2,7 @@ import type { Destination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { Refusal } from "../errors.ts";
 import { getSizeLimit, type Sent } from "../jms/producer.ts";
+import { createWarning } from "../warning.ts";
 import type { Link, Transfer } from "./link.ts";
 import { fromAmqpMessage } from "./messages/from-amqp.ts";
 import type { AmqpScope, LinkHandler } from "./scope.ts";
@@ -56,7 +57,7 @@ export function serveProducer(
     else if (!failure) {
       // The client waits for no outcome, so only closing the link can tell it.
       const text = `a presettled message was not sent: ${describeFailure(error)}`;
-      broker.context.onProblem(new Error(text, { cause: error }));
+      broker.context.onProblem(createWarning("COMMAND_FAILED", text, { cause: error }));
       failure = error;
       fail(error);
     }

@@ -10,6 +10,7 @@ import { describeFailure } from "../../core/error-text.ts";
 import type { Message } from "../../core/message/message.ts";
 import { compileSelector } from "../../core/selector/compile.ts";
 import { Refusal } from "../errors.ts";
+import { createWarning } from "../warning.ts";
 import {
   addReceiver,
   type ConsumerRequest,
@@ -268,7 +269,9 @@ export class Consumer implements Receiver, Reader {
       return this.#sink.encode(message, deliveryCount, isFirstOfGroup);
     } catch (cause) {
       const text = `message ${message.id} has no form in its consumer's protocol: ${describeFailure(cause)}`;
-      this.connection.broker.context.onProblem(new Error(text, { cause }));
+      this.connection.broker.context.onProblem(
+        createWarning("MESSAGE_UNDELIVERABLE", text, { cause }),
+      );
       return undefined;
     }
   }

@@ -1,4 +1,5 @@
 import { describeFailure } from "../../core/error-text.ts";
+import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
 
 /** A producer can repeat one mistake thousands of times in a second. */
@@ -29,6 +30,6 @@ export class DroppedSends {
     clearTimeout(timer);
     const sends = count === 1 ? "1 send" : `${count} sends`;
     const text = `dropped ${sends} of client ${this.#clientID}, the first because ${describeFailure(reason)}`;
-    this.#broker.context.onProblem(new Error(text));
+    this.#broker.context.onProblem(createWarning("SENDS_DROPPED", text));
   }
 }

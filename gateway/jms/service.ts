@@ -14,6 +14,7 @@ import type { GatewayCounters } from "../counters.ts";
 import { createLimitedReporter } from "../limited-reporter.ts";
 import type { GatewayLimits } from "../limits.ts";
 import type { Peer } from "../server/protocol.ts";
+import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
 import { ClientConnection, type ConnectionOptions } from "./connection.ts";
 import { DeliveryCounts } from "./consuming/delivery-counts.ts";
@@ -90,7 +91,7 @@ export function createService(
     checkSchedule: createScheduleChecker(context.onProblem),
     warnOfRepeats: createRepeatWarning(context),
     newQueues: new NewQueues(context),
-    reportDenial: createLimitedReporter(context.onProblem),
+    reportDenial: createLimitedReporter("RIGHT_DENIED", context.onProblem),
     prefetchers,
     temporaries,
     deliveryCounts,
@@ -125,7 +126,7 @@ export function createService(
       const text =
         `the drain timeout has passed, and at least ${count} sends still wait for AWS. ` +
         "The gateway stops after them, and killing it would lose them";
-      context.onProblem(new Error(text));
+      context.onProblem(createWarning("DRAIN_OVERDUE", text));
     },
     async close() {
       clearInterval(watchTimer);

@@ -7,6 +7,7 @@ import { Refusal } from "../errors.ts";
 import type { ClientConnection } from "../jms/connection.ts";
 import type { Service } from "../jms/service.ts";
 import type { Listener } from "../server/listener.ts";
+import { createWarning } from "../warning.ts";
 import type { BrokerHealth } from "./broker-health.ts";
 
 type BrokerState = Pick<BrokerRecord, "config" | "promotions">;
@@ -46,7 +47,10 @@ export class Failover {
     }
     if (!wasDown)
       onProblem(
-        new Error("the gateway refuses connections until its broker recovers (--failover)"),
+        createWarning(
+          "CONNECTIONS_SUSPENDED",
+          "the gateway refuses connections until its broker recovers (--failover)",
+        ),
       );
     // The cause can name AWS resources, and some of these clients have not logged in.
     const reason = new Refusal("unavailable", "the gateway's broker is unavailable");
@@ -71,7 +75,12 @@ export class Failover {
     const reasons = consuming.flatMap((connection) => this.#evict(connection, watch.latest) ?? []);
     if (reasons.length === 0) return;
     const count = reasons.length === 1 ? "a connection" : `${reasons.length} connections`;
-    onProblem(new Error(`closed ${count} to follow a promotion (--failover): ${reasons[0]}`));
+    onProblem(
+      createWarning(
+        "PROMOTED_AWAY",
+        `closed ${count} to follow a promotion (--failover): ${reasons[0]}`,
+      ),
+    );
   }
 
   /** Returns the reason, if it has closed the connection. */
@@ -94,7 +103,7 @@ export class Failover {
           "Consume them through separate connections"
         : `${lost}, but ActiveMQ peer ${connection.peerName} stays connected for its other ` +
           "destinations. To follow the promotion, point its connector at that broker's gateway";
-    this.#options.onProblem(new Error(text));
+    this.#options.onProblem(createWarning("PROMOTED_AWAY", text));
     return undefined;
   }
 }

@@ -12,6 +12,8 @@ import { limitError, type Violation } from "./violation.ts";
 
 /** Sockets beyond `maxConnections`, for handshakes. Further ones are closed without an answer. */
 const spareSockets = 256;
+/** A Network Load Balancer silently drops a connection after 350 idle seconds. */
+const keepAliveDelayMs = 300_000;
 const shutdownError = new Refusal("unavailable", "the gateway is stopping");
 /** A `failover:` client reconnects after this error, and so gets its new rights. */
 const changedLoginError = new Refusal("unavailable", "the login was changed or removed");
@@ -26,7 +28,8 @@ export class Listener {
   lostInputCount = 0;
   readonly #settings: ListenerSettings;
   readonly #onProblem: (problem: Error) => void;
-  readonly #log: (text: string) => void;
+  readonly #logRefusal: (text: string) => void;
+  readonly #logLostInput: (text: string) => void;
   readonly #budget: Budget;
   readonly #inputBudget: Budget;
   /** Each server, with its port. */
@@ -41,7 +44,9 @@ export class Listener {
     this.#logins = new Logins(settings.users);
     this.#secureContext = settings.secureContext;
     this.#onProblem = onProblem;
-    this.#log = createLimitedReporter(onProblem);
+    this.#logRefusal = createLimitedReporter("CONNECTION_REFUSED", onProblem);
+    // It has its own limit, so that failed logins cannot hide a loss.
+    this.#logLostInput = createLimitedReporter("INPUT_LOST", onProblem);
     this.#budget = new Budget(settings.limits.maxBufferedBytes);
     this.#inputBudget = new Budget(settings.limits.maxBufferedBytes);
   }
@@ -122,6 +127,8 @@ export class Listener {
       this.#report(protocol, "a client", this.#tooManyConnections());
       return;
     }
+    // A client can turn off its protocol's heartbeats.
+    tcpSocket.setKeepAlive(true, keepAliveDelayMs);
     const secureContext = this.#secureContext;
     const address = `${tcpSocket.remoteAddress} port ${tcpSocket.remotePort}`;
     // A TLS server would start its own timeout, which a slow client can extend for ever.
@@ -165,11 +172,13 @@ export class Listener {
   #report(protocol: Protocol, origin: string, violation: Violation): void {
     this.violationCount += 1;
     const code = protocol.getErrorCode?.(violation) ?? protocol.name;
-    this.#log(`closed the connection from ${origin}: ${violation.message} (${code})`);
+    this.#logRefusal(`closed the connection from ${origin}: ${violation.message} (${code})`);
   }
 
   #reportLostInput({ name }: Protocol, address: string, description: string): void {
     this.lostInputCount += 1;
-    this.#log(`asynchronous sends of the ${name} client at ${address} may be lost: ${description}`);
+    this.#logLostInput(
+      `asynchronous sends of the ${name} client at ${address} may be lost: ${description}`,
+    );
   }
 }

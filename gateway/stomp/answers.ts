@@ -1,6 +1,7 @@
 import { type Refusal, toRefusal } from "../errors.ts";
 import type { ClientConnection } from "../jms/connection.ts";
 import type { Peer } from "../server/protocol.ts";
+import { createWarning } from "../warning.ts";
 import { encodeFrame, type Frame, type Version } from "./frames.ts";
 
 /** Fills the client library's 32 concurrent batches of ten, with room for the next ones. */
@@ -49,7 +50,7 @@ export class Answers {
     if (error && receipt === undefined && (command === "SEND" || command === "COMMIT")) {
       // Otherwise a later receipt would seem to confirm the message.
       const text = `a STOMP ${command} without a receipt failed: ${error.message}`;
-      this.#connection.broker.context.onProblem(new Error(text));
+      this.#connection.broker.context.onProblem(createWarning("COMMAND_FAILED", text));
       this.#connection.close(error);
     }
     // The connection has also ended if the result of a send or commit is unknown.

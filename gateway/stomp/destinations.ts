@@ -6,6 +6,7 @@ import {
 } from "../../core/destination/destination.ts";
 import { isTemporary, type TemporaryKind } from "../../core/destination/temporary.ts";
 import type { ClientConnection } from "../jms/connection.ts";
+import { createWarning } from "../warning.ts";
 
 /** `/temp-queue/` starts a name that is private to a connection. Others see `/remote-temp-queue/`. */
 const sharedPrefix = /^\/(queue|topic|remote-temp-queue|remote-temp-topic)\//;
@@ -75,7 +76,7 @@ export class Destinations {
       const { temporaries, context } = this.#connection.broker;
       const unreadCount = temporaries.countHeld(address);
       const text = `deleted ${name} with ${unreadCount} unread messages, because its connection has too many temporary destinations (maxLinks)`;
-      if (unreadCount > 0) context.onProblem(new Error(text));
+      if (unreadCount > 0) context.onProblem(createWarning("MESSAGE_DISCARDED", text));
       this.#connection.deleteTemporary(address);
       this.#addressByName.delete(name);
       this.#nameByAddress.delete(address);

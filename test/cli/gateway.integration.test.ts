@@ -88,6 +88,26 @@ test("refuses a key store, and a certificate without a key", async () => {
   await expect(loadTls(path, undefined)).rejects.toThrow("needs both");
 });
 
+test("reads the certificate and key from variables, unless a flag names a file", async () => {
+  const [cert, key] = ["-----BEGIN CERTIFICATE-----\nA\n", "-----BEGIN PRIVATE KEY-----\nB\n"];
+  vi.stubEnv("SPANMQ_GATEWAY_TLS_CERT", cert);
+  await expect(loadTls(undefined, undefined)).rejects.toThrow("needs both");
+  vi.stubEnv("SPANMQ_GATEWAY_TLS_KEY", key.replaceAll("\n", "\\n"));
+  expect(await loadTls(undefined, undefined)).toEqual({ cert, key });
+  expect(await loadTls(writeFile(`${cert}C`), undefined)).toEqual({ cert: `${cert}C`, key });
+});
+
+test.for(["", "/run/secrets/s3cret.pem"])(
+  "refuses %j as a key, without quoting it",
+  async (key) => {
+    vi.stubEnv("SPANMQ_GATEWAY_TLS_CERT", "-----BEGIN CERTIFICATE-----");
+    vi.stubEnv("SPANMQ_GATEWAY_TLS_KEY", key);
+    await expect(loadTls(undefined, undefined)).rejects.toThrow(
+      /^SPANMQ_GATEWAY_TLS_KEY must hold PEM text, and not a file's path\.$/,
+    );
+  },
+);
+
 test.concurrent.for([
   [["--listen", "0.0.0.0:0"], "clients must log in"],
   [["--listen", "[::]:0", "--users-file", "users.json"], "passwords need TLS"],

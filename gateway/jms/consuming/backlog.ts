@@ -12,6 +12,7 @@ import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import type { Budget } from "../../budget.ts";
 import { estimateMessageMemory } from "../../memory.ts";
+import { createWarning } from "../../warning.ts";
 import { Overflow } from "./overflow.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 
@@ -140,7 +141,7 @@ export class Backlog {
       while (!this.overflow.isEmpty && this.#hasRoom()) this.#deliverFromOverflow();
     } catch (cause) {
       const text = `a subscriber was closed, because its messages on disk cannot be read: ${describeFailure(cause)}`;
-      const error = new Error(text, { cause });
+      const error = createWarning("DISK_FAILED", text, { cause });
       this.discard();
       context.onProblem(error);
       prefetcher.stop(error);

@@ -16,6 +16,7 @@ import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
 import type { Budget } from "../../budget.ts";
+import { createWarning } from "../../warning.ts";
 import { describeActivity } from "./activity.ts";
 import { Backlog, estimateBytes } from "./backlog.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
@@ -194,7 +195,7 @@ export class Feed implements Relay {
       `client ${JSON.stringify(reader?.connection.clientID)} is behind with ` +
       `${toDestinationKey(this.#topic)}, and has ${pagedBytes} bytes paged to TMPDIR: ` +
       "speed up or close its subscriber before the disk is full";
-    this.#context.onProblem(new Error(text));
+    this.#context.onProblem(createWarning("CONSUMER_SLOW", text));
   }
 
   #retryDisk(): void {
@@ -206,7 +207,7 @@ export class Feed implements Relay {
     const text =
       `the subscribers of ${toDestinationKey(this.#topic)} wait for a slow one, whose messages ` +
       `cannot be written to disk: close it, or give TMPDIR a writable folder with more space (${describeFailure(cause)})`;
-    this.#context.onProblem(new Error(text, { cause }));
+    this.#context.onProblem(createWarning("DISK_FAILED", text, { cause }));
   }
 
   #findDiskError(): unknown {

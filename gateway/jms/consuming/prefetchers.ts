@@ -23,6 +23,7 @@ import { connectionId } from "../../../core/ids.ts";
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
 import { Refusal } from "../../errors.ts";
+import { createWarning } from "../../warning.ts";
 import type { RouteChecker } from "../destinations/route-warnings.ts";
 import { describeActivity } from "./activity.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
@@ -363,11 +364,13 @@ function stuckMessageError(
   mode: SelectionMode | undefined,
 ): Error {
   if (mode === "correlation-ids" && readCamelPrefix(correlationId) !== undefined)
-    return new Error(
+    return createWarning(
+      "MESSAGE_UNDELIVERABLE",
       `no consumer wants reply ${id} of ${destination}, probably because its request has timed ` +
         "out: give replies a time to live",
     );
-  return new Error(
+  return createWarning(
+    "MESSAGE_UNDELIVERABLE",
     `message ${id} of ${destination} was settled as undeliverable-here, and no other consumer ` +
       "has taken it: start one at this broker, or reject such messages to dead-letter them",
   );

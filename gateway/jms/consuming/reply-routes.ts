@@ -6,6 +6,7 @@ import { type Destination, toDestinationKey } from "../../../core/destination/de
 import type { Message } from "../../../core/message/message.ts";
 import type { Candidate } from "../../../core/routing/view.ts";
 import { compileSelector } from "../../../core/selector/compile.ts";
+import { createWarning } from "../../warning.ts";
 import { resendMessage } from "../sending/resend.ts";
 import { idleCamelId, isCamelId, readCamelPrefix } from "./camel-ids.ts";
 import type { Reader } from "./held-message.ts";
@@ -132,7 +133,7 @@ export class ReplyRoutes {
         `client ${JSON.stringify(connection.clientID)} waits for ${ids.length} replies on ` +
         `${toDestinationKey(this.#queue)}, but gets only the first ${count} until its selector ` +
         "changes: give it a reply queue of its own";
-      this.#context.onProblem(new Error(text));
+      this.#context.onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
     }
     return ids.slice(0, count);
   }

@@ -1,5 +1,6 @@
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
+import { createWarning } from "../../warning.ts";
 import type { HeldMessage, Reader } from "./held-message.ts";
 import { RecentMap } from "./recent-map.ts";
 
@@ -50,7 +51,7 @@ export class StallWatch {
       `client ${connection.clientID} has held a message of ${key} for ${stallMs / 1_000} seconds. ` +
       "Its handler may only be slow, or it may be waiting for the next message of the group, which " +
       `arrives only after this one is acknowledged or committed. In that case, ${getRemedy(destination)}`;
-    this.#onProblem(new Error(text));
+    this.#onProblem(createWarning("CONSUMER_SLOW", text));
   }
 }
 

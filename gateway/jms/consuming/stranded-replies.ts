@@ -3,6 +3,7 @@ import { canForward } from "../../../core/config/connector-filter.ts";
 import { exceedsSelectorLimit } from "../../../core/demand/selectors.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
+import { createWarning } from "../../warning.ts";
 import { createRouteChecker, type RouteChecker, readView } from "../destinations/route-warnings.ts";
 
 /**
@@ -15,7 +16,8 @@ export function createReplyChecker(context: ConnectionContext): RouteChecker {
     if (policy.replayWhenNoConsumers && policy.selectorAware) return undefined;
     const cause = await explainMissingSelectors(context, queue);
     if (cause === undefined) return undefined;
-    return new Error(
+    return createWarning(
+      "BEHAVIOUR_DIFFERS",
       `replies on ${toDestinationKey(queue)} can be stranded if several brokers consume it, because ` +
         `${cause}: set replayWhenNoConsumers and selectorAware in its policy at every broker`,
     );

@@ -1,5 +1,6 @@
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
+import { createWarning } from "../../warning.ts";
 import { RecentMap } from "./recent-map.ts";
 import { StallWatch } from "./stall-watch.ts";
 
@@ -23,7 +24,7 @@ export class ConsumerWarnings {
       `${toDestinationKey(queue)} has messages with JMSXGroupID. This gateway keeps each group with ` +
       "one of its own consumers. If a queue has consumers at several gateways, other clients or " +
       'different selectors, set "messageGroups": true in its policy';
-    this.#onProblem(new Error(text));
+    this.#onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
   }
 
   /** The option has no effect on a queue. */
@@ -34,6 +35,6 @@ export class ConsumerWarnings {
     const text =
       `a retroactive subscriber to ${key} gets no earlier messages, as on ActiveMQ without a ` +
       "subscription recovery policy: use a durable subscription if it needs them";
-    this.#onProblem(new Error(text));
+    this.#onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
   }
 }

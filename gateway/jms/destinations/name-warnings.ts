@@ -8,6 +8,7 @@ import { splitComposite } from "../../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import { isDeadLetterDestination } from "../../../core/policy/policy.ts";
+import { createWarning } from "../../warning.ts";
 
 export type NameChecker = (destination: Destination, use: "send" | "consume") => void;
 
@@ -43,6 +44,6 @@ export function withOrderWarning(
     const text =
       `a client uses ${toDestinationKey(queue)}, and standard queues keep no order, unlike ` +
       "ActiveMQ's: where order matters, declare NAME.fifo and start the gateway with --fifo (`fifo`)";
-    onProblem(new Error(text));
+    onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
   };
 }

@@ -7,6 +7,7 @@ import {
 import { splitComposite } from "../../../core/destination/composite.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
+import { createWarning } from "../../warning.ts";
 
 const propertyName = "_AMQ_DUPL_ID";
 /** The client library's limit for a `deduplicationId`. */
@@ -45,6 +46,6 @@ export function createRepeatWarning({
     const text =
       `${toDestinationKey(destination)} delivers each send that repeats an _AMQ_DUPL_ID: ` +
       'remove "enableAudit": false from its policy, or upgrade the broker';
-    onProblem(new Error(text));
+    onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
   };
 }

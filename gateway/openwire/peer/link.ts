@@ -9,6 +9,7 @@ import type { ClientConnection } from "../../jms/connection.ts";
 import type { Ending } from "../../jms/scope.ts";
 import type { Service } from "../../jms/service.ts";
 import { shortenName } from "../../shorten-name.ts";
+import { createWarning } from "../../warning.ts";
 import {
   type Command,
   type CommandOf,
@@ -223,7 +224,7 @@ export class PeerLink {
     if (this.#warnings.has(text)) return;
     if (this.#warnings.size >= maxRememberedWarnings) this.#warnings.clear();
     this.#warnings.add(text);
-    this.connection.broker.context.onProblem(new Error(text));
+    this.connection.broker.context.onProblem(createWarning("PEER_PROBLEM", text));
   }
 }
 

@@ -1,3 +1,4 @@
+import { createWarning } from "../../warning.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
 import type { SessionScope } from "./scope.ts";
 
@@ -83,6 +84,6 @@ export class AckWatch {
       `a subscriber of client ${clientID} to ${this.#info.destination.name} has acknowledged ` +
       "nothing for a minute, and later messages may be waiting for that. If it uses " +
       "DUPS_OK_ACKNOWLEDGE, add jms.prefetchPolicy.durableTopicPrefetch=2 to its URL";
-    broker.context.onProblem(new Error(text));
+    broker.context.onProblem(createWarning("CONSUMER_SLOW", text));
   }
 }

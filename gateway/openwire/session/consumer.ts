@@ -5,6 +5,7 @@ import type { Consumer, ConsumerSink } from "../../jms/consumer.ts";
 import type { ConsumerRequest } from "../../jms/consumer-request.ts";
 import type { HeldMessage, Outcome } from "../../jms/consuming/held-message.ts";
 import type { Ending } from "../../jms/scope.ts";
+import { createWarning } from "../../warning.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
 import { shouldRetryDuplicate } from "../codec/dialect.ts";
 import { AckWatch } from "./ack-watch.ts";
@@ -229,7 +230,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
       const text =
         `message ${dispatched.messageId} of ${this.#info.destination.name} is discarded without a ` +
         `dead letter, because its subscriber had stalled with a large backlog: ${rejection.message}`;
-      this.#session.connection.broker.context.onProblem(new Error(text));
+      this.#session.connection.broker.context.onProblem(createWarning("MESSAGE_DISCARDED", text));
     }
     this.#settle(dispatched, "refused");
   }

@@ -5,6 +5,7 @@ import type { ClientConnection } from "../../jms/connection.ts";
 import type { Ending } from "../../jms/scope.ts";
 import type { Service } from "../../jms/service.ts";
 import { shortenName } from "../../shorten-name.ts";
+import { createWarning } from "../../warning.ts";
 import type { Command, CommandHead, CommandOf } from "../codec/commands.ts";
 import type { Channel } from "./channel.ts";
 import { Consumers } from "./consumers.ts";
@@ -206,7 +207,7 @@ export class Session implements SessionScope {
     const text =
       `the gateway could not restore the consumer of ${destination.name} for client ` +
       `${this.connection.clientID}, and closed it: ${cause.message}`;
-    this.connection.broker.context.onProblem(new Error(text, { cause }));
+    this.connection.broker.context.onProblem(createWarning("CONSUMER_CLOSED", text, { cause }));
     this.channel.report(new Refusal(cause.reason, text));
     this.channel.write({ type: "ConsumerControl", consumerId, destination, close: true });
   }
@@ -254,7 +255,7 @@ export class Session implements SessionScope {
   #log(cause: unknown): void {
     const text = `OpenWire client ${this.connection.clientID} sent a command that waits for no answer, and it failed: ${describeFailure(cause)}`;
     if (text !== this.#lastLogged)
-      this.connection.broker.context.onProblem(new Error(text, { cause }));
+      this.connection.broker.context.onProblem(createWarning("COMMAND_FAILED", text, { cause }));
     this.#lastLogged = text;
   }
 }

@@ -74,6 +74,7 @@ test("the command serves metrics, reloads TLS, and waits for an acknowledgement 
   const { code, stdout } = await cli.result;
   expect(code).toBe(0);
   expect(stdout).toContain('"acknowledgedCount":1');
+  expect(stdout).toContain('"event":"warning","code":"CONNECTION_REFUSED"');
 });
 
 test("a client cannot write lines of the log", async () => {

@@ -1,0 +1,30 @@
+/**
+ * The `code` of a warning that the gateway itself passes to `onProblem`. Its other problems have a
+ * `SpanMqErrorCode`. docs/operations/monitoring.md explains each code.
+ */
+export type GatewayWarningCode =
+  | "SENDS_DROPPED"
+  | "INPUT_LOST"
+  | "MESSAGE_DISCARDED"
+  | "DRAIN_OVERDUE"
+  | "DISK_FAILED"
+  | "CONSUMER_CLOSED"
+  | "CONSUMER_SLOW"
+  | "MESSAGE_UNDELIVERABLE"
+  | "COMMAND_FAILED"
+  | "CONNECTION_REFUSED"
+  | "RIGHT_DENIED"
+  | "CONNECTIONS_SUSPENDED"
+  | "PROMOTED_AWAY"
+  | "PEER_PROBLEM"
+  | "BEHAVIOUR_DIFFERS"
+  | "RELOAD_FAILED";
+
+/** Returns a problem for `onProblem`, with a code that an alarm can match. */
+export function createWarning(
+  code: GatewayWarningCode,
+  text: string,
+  options?: ErrorOptions,
+): Error {
+  return Object.assign(new Error(text, options), { code });
+}
