@@ -1,6 +1,4 @@
-import { inspect } from "node:util";
-import { Command, CommanderError } from "commander";
-import { describeFailure } from "../core/error-text.ts";
+import { Command } from "commander";
 import { packageFile } from "../infra/package-files.ts";
 import { addBridgeManagementCommands } from "./admin/bridges.ts";
 import { addConsoleCommand } from "./admin/console.ts";
@@ -35,8 +33,7 @@ import { readManifest } from "./project/manifest.ts";
 import { addPolicyCommand } from "./project/policy.ts";
 import { addBridgeRunCommand } from "./servers/bridge-run.ts";
 import { addGatewayCommand } from "./servers/gateway.ts";
-import { exitCodes, getExitCode } from "./terminal/errors.ts";
-import { printStatus } from "./terminal/output.ts";
+import { runProgram } from "./terminal/run-program.ts";
 
 const help = `
 Examples:
@@ -54,21 +51,8 @@ Set SPANMQ_DEBUG=1 to see stack traces.`;
  * Runs one command and returns its exit code. Commands import the SDK, the CDK and the emulators
  * inside their actions, so each command loads only what it uses.
  */
-export async function runCli(args: readonly string[]): Promise<number> {
-  // On Node.js 20, the SDK would print a notice about its future releases on every command.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= "true";
-  // A closed pipe must not crash a command before it cleans up. `writeOutput` reports the failure.
-  process.stdout.on("error", () => {});
-  process.stderr.on("error", () => {});
-  try {
-    await createProgram().parseAsync(args, { from: "user" });
-    return exitCodes.success;
-  } catch (error) {
-    if (error instanceof CommanderError)
-      return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
-    printStatus(`error: ${process.env.SPANMQ_DEBUG ? inspect(error) : describeFailure(error)}`);
-    return getExitCode(error);
-  }
+export function runCli(args: readonly string[]): Promise<number> {
+  return runProgram(createProgram(), args);
 }
 
 export function createProgram(): Command {

@@ -41,3 +41,16 @@ export const defaultLimits: GatewayLimits = {
   handshakeTimeoutMs: 30_000,
   idleTimeoutMs: 60_000,
 };
+
+/** Node's timers and the frames that announce limits hold 32 bits. */
+export const maxLimit = 2 ** 31 - 1;
+/** Below these values, ordinary clients cannot connect. Above 256 levels, the stack could overflow. */
+const limitRanges: Partial<Record<string, readonly [number, number]>> = {
+  maxFrameBytes: [512, maxLimit],
+  maxNestingDepth: [8, 256],
+};
+
+/** Returns the lowest and the highest value of a limit. */
+export function getLimitRange(name: string): readonly [min: number, max: number] {
+  return limitRanges[name] ?? [1, maxLimit];
+}

@@ -1,5 +1,5 @@
 /**
- * CDK constructs for brokers and bridges. Start with {@link loadNetwork} and {@link buildNetwork}.
+ * CDK constructs for brokers, bridges and gateways. Start with {@link loadNetwork} and {@link buildNetwork}.
  *
  * @module spanmq/cdk
  */
@@ -28,6 +28,8 @@ export type {
 export type { DeclaredTopic } from "./destinations/declared-topic.ts";
 export type { DurableSubscription } from "./destinations/durable-subscription.ts";
 export type { EventSourceOptions } from "./destinations/event-source-options.ts";
+export { GatewayService } from "./gateway/gateway-service.ts";
+export type { GatewayServiceProps } from "./gateway/props.ts";
 export { type ExistingDestination, withExisting } from "./network/existing.ts";
 export { loadNetwork } from "./network/network-file.ts";
 export { readNetwork } from "./network/read-network.ts";

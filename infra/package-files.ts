@@ -19,3 +19,6 @@ export function packageFile(relativePath: string): string {
 export function prebuiltHandlerFolder(entry: string): string {
   return packageFile(`dist/lambda/${basename(entry, ".entry.ts")}`);
 }
+
+/** The prebuilt program that `GatewayService` deploys, relative to the package root. */
+export const gatewayBundle = "dist/gateway/gateway.mjs";

@@ -1,10 +1,12 @@
-/** Bundles each Lambda handler, prints its size and load time, and fails if it is too large. */
+/** Bundles the Lambda handlers and the gateway, prints their sizes, and fails if one is too large. */
 import { parseArgs } from "node:util";
 import { type Bundle, bundleLimitsKb, measureBundles } from "./bundles.ts";
+import { buildGateway, gatewayLimitKb } from "./package/gateway.ts";
 
 const help = `npm run build
 
 Bundles the Lambda handlers into dist/functions and prints each one's size and load time.
+Also prints the size of the gateway's bundle.
 
   --help  Show this help`;
 
@@ -28,12 +30,16 @@ function printTable(bundles: readonly Bundle[]): void {
 
 const bundles = await measureBundles("dist/functions");
 printTable(bundles);
+const gatewayBytes = await buildGateway("dist/functions/gateway/gateway.mjs");
+console.log(`\nThe gateway is ${(gatewayBytes / 1000).toFixed(1)} KB minified.`);
 
-for (const { handler, bytes } of bundles) {
-  const limitKb = bundleLimitsKb[handler] ?? 0;
-  if (bytes <= limitKb * 1000) continue;
+for (const { handler, bytes } of bundles) checkSize(handler, bytes, bundleLimitsKb[handler] ?? 0);
+checkSize("the gateway", gatewayBytes, gatewayLimitKb);
+
+function checkSize(name: string, bytes: number, limitKb: number): void {
+  if (bytes <= limitKb * 1000) return;
   console.error(
-    `${handler} is ${(bytes / 1000).toFixed(1)} KB minified, over its limit of ` +
+    `${name} is ${(bytes / 1000).toFixed(1)} KB minified, over its limit of ` +
       `${limitKb} KB: find what was added with \`npx esbuild --analyze\``,
   );
   process.exitCode = 1;

@@ -31,7 +31,7 @@ export const bundleLimitsKb: Readonly<Record<string, number>> = {
 };
 
 /** Each SDK client imports its whole package.json, and reads only the version. */
-const sdkVersionsOnly: Plugin = {
+export const sdkVersionsOnly: Plugin = {
   name: "sdk-versions-only",
   setup({ onLoad }) {
     onLoad({ filter: /@aws-sdk.client-[\w-]+.package\.json$/ }, async ({ path }) => {

@@ -1,9 +1,10 @@
 /** Builds the npm package into `dist`. npm runs this before packing and for a git install. */
 import { rm } from "node:fs/promises";
-import { packageFile } from "../infra/package-files.ts";
+import { gatewayBundle, packageFile } from "../infra/package-files.ts";
 import { buildConsole } from "./package/console.ts";
 import { buildDeclarations } from "./package/declarations.ts";
 import { buildEmulators } from "./package/emulators.ts";
+import { buildGateway } from "./package/gateway.ts";
 import { buildLambdaAssets } from "./package/lambda-assets.ts";
 import { buildLibrary } from "./package/library.ts";
 
@@ -14,6 +15,7 @@ await Promise.all([
   buildEmulators(),
   buildConsole(),
   buildLambdaAssets(),
+  buildGateway(gatewayBundle),
   buildDeclarations(),
 ]);
 // TypeDoc is slow, and `npm ci` prepares a checkout that nobody installs.

@@ -13,6 +13,7 @@ import { getDeclaredSubscription } from "../access/destinations.ts";
 import { withStageAccount } from "../checks/placement.ts";
 import { getTopology, type Topology } from "../config/topology.ts";
 import { BrokerAccess } from "./broker-access.ts";
+import { registerTopology } from "./broker-topology.ts";
 import { ImportedQueue, ImportedSubscription, ImportedTopic } from "./imported-destinations.ts";
 
 /** Identifies the broker that `Broker.fromNetwork` imports. */
@@ -58,6 +59,7 @@ export class Broker extends BrokerAccess {
     super(scope, topology);
     this.#scope = scope;
     this.#topology = topology;
+    registerTopology(this, topology);
   }
 
   /**

@@ -99,11 +99,12 @@ function addTags(stack: Stack, { config }: Topology): void {
     Tags.of(stack).add(key, value, { excludeResourceTypes });
 }
 
-function addBoundary(stack: Stack, { local }: Topology, nameOrArn: string): void {
+/** Gives each role in `scope` this permissions boundary, unless it has one. */
+export function addBoundary(scope: IConstruct, { local }: Topology, nameOrArn: string): void {
   const policyArn = nameOrArn.startsWith("arn:")
     ? nameOrArn
     : buildArn("iam", local.location, `policy/${nameOrArn.replace(/^\//, "")}`);
-  visitResources(stack, CfnRole, (role) => {
+  visitResources(scope, CfnRole, (role) => {
     role.permissionsBoundary ??= policyArn;
   });
 }

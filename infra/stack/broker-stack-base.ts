@@ -10,6 +10,7 @@ import {
   type IBroker,
 } from "../application/broker-access.ts";
 import type { BrokerMetricOptions } from "../application/broker-metrics.ts";
+import { registerTopology } from "../application/broker-topology.ts";
 import type { Topology } from "../config/topology.ts";
 
 /** A stack with the grants and metrics of its broker. */
@@ -21,6 +22,7 @@ export abstract class BrokerStackBase extends Stack implements IBroker {
     super(scope, id, props);
     this.#access = new BrokerAccess(this, topology, () => this.getDeclarations());
     this.broker = this.#access.broker;
+    registerTopology(this, topology);
   }
 
   /** @internal */

@@ -61,13 +61,20 @@ export const roots: readonly Root[] = [
   },
   {
     path: "infra",
-    imports: ["core/config", "core/destination", "core/batches.ts", "core/group-by.ts"],
+    imports: [
+      "gateway/limits.ts",
+      "core/config",
+      "core/destination",
+      "core/batches.ts",
+      "core/group-by.ts",
+    ],
     layers: [
       // Apps, their networks and their stacks
       "index.ts",
       "app.ts",
       "network",
       "export",
+      "gateway",
       "stack",
       "settings",
       // What an application uses of a broker

@@ -170,6 +170,7 @@ describe("a client-only project that has its own AWS SDK and zod", () => {
     ["esm", "p-limit"],
     ["cjs", "@middy/core"],
     ["lambda/dispatch", "@aws-sdk/client-sqs"],
+    ["gateway", "rhea"],
   ])("dist/%s has a licence notice for %s", ([folder, name]) => {
     expect(project.read(`node_modules/spanmq/dist/${folder}/THIRD-PARTY-NOTICES.txt`)).toContain(
       `\n${name} `,

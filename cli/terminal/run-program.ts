@@ -1,0 +1,23 @@
+import { inspect } from "node:util";
+import { type Command, CommanderError } from "commander";
+import { describeFailure } from "../../core/error-text.ts";
+import { exitCodes, getExitCode } from "./errors.ts";
+import { printStatus } from "./output.ts";
+
+/** Runs one of the program's commands, prints any error, and returns the exit code. */
+export async function runProgram(program: Command, args: readonly string[]): Promise<number> {
+  // On Node.js 20, the SDK would print a notice about its future releases on every command.
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= "true";
+  // A closed pipe must not crash a command before it cleans up. `writeOutput` reports the failure.
+  process.stdout.on("error", () => {});
+  process.stderr.on("error", () => {});
+  try {
+    await program.parseAsync(args, { from: "user" });
+    return exitCodes.success;
+  } catch (error) {
+    if (error instanceof CommanderError)
+      return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
+    printStatus(`error: ${process.env.SPANMQ_DEBUG ? inspect(error) : describeFailure(error)}`);
+    return getExitCode(error);
+  }
+}

@@ -1,0 +1,57 @@
+import { Stack, Validations } from "aws-cdk-lib";
+import { Grant, type IRole } from "aws-cdk-lib/aws-iam";
+import { toDestinationText } from "../../core/destination/definition.ts";
+import {
+  type Destination,
+  normalizeScheme,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
+import { fifoSuffix, isFifo } from "../../core/destination/fifo.ts";
+import { compileFilter, isPattern } from "../../core/destination/filter.ts";
+import { parseGrantDestinations } from "../access/destinations.ts";
+import { formatArnForNag } from "../constructs/function.ts";
+import type { GatewayServiceProps } from "./props.ts";
+
+/** Lets the gateway send to and consume from its destinations, and subscribe to its `topics`. */
+export function grantDestinations(role: IRole, props: GatewayServiceProps): void {
+  const { broker, destinations, topics = [], fifo = [] } = props;
+  const patterns = parseGrantDestinations(fifo);
+  const mistake = patterns.find(isFifo);
+  if (mistake)
+    throw new Error(`fifo: give the name that applications use, not ${toDestinationKey(mistake)}`);
+  const names = listGrantedNames(destinations.map(toDestinationText), patterns);
+  const kept = topics.map((name) =>
+    toDestinationKey(toDestination(normalizeScheme(name), "topic")),
+  );
+  const grant = broker
+    .grantSend(role, ...names)
+    .combine(broker.grantConsume(role, ...names, ...listGrantedNames(kept, patterns)));
+  const reason = "Destinations are created at run time, so access is limited by a name prefix.";
+  acknowledgeWildcards(role, grant, reason);
+}
+
+/** Lets a task download the gateway. */
+export function grantDownload(role: IRole, objectsArn: string): void {
+  const access = { grantee: role, actions: ["s3:GetObject"], resourceArns: [objectsArn] };
+  const reason =
+    "During a deployment, tasks of the old and the new version read different objects.";
+  acknowledgeWildcards(role, Grant.addToPrincipal(access), reason);
+}
+
+/** Adds the FIFO destinations that the names can stand for. A final `>` covers them already. */
+function listGrantedNames(names: readonly string[], fifo: readonly Destination[]): string[] {
+  const mapped = parseGrantDestinations(names)
+    .filter((each) => !isFifo(each) && !each.name.endsWith(">"))
+    .filter((each) => fifo.some((pattern) => isPattern(each) || compileFilter(pattern)(each)))
+    .map((each) => toDestinationKey(each) + fifoSuffix);
+  return [...names, ...mapped];
+}
+
+function acknowledgeWildcards(role: IRole, grant: Grant, reason: string): void {
+  const arns = grant.principalStatements.flatMap(({ resources }) => resources);
+  for (const arn of new Set(arns.filter((each) => each.includes("*")))) {
+    const id = `AwsSolutions-IAM5[Resource::${formatArnForNag(Stack.of(role), arn)}]`;
+    Validations.of(role).acknowledge({ id, reason });
+  }
+}

@@ -1,0 +1,59 @@
+import type { Duration } from "aws-cdk-lib";
+import type { ICertificate } from "aws-cdk-lib/aws-certificatemanager";
+import type { IVpc, SubnetSelection } from "aws-cdk-lib/aws-ec2";
+import type { ContainerImage, ICluster } from "aws-cdk-lib/aws-ecs";
+import type { IHostedZone } from "aws-cdk-lib/aws-route53";
+import type { ISecret } from "aws-cdk-lib/aws-secretsmanager";
+import type { NameOrDefinition } from "../../core/destination/definition.ts";
+import type { GatewayLimits } from "../../gateway/limits.ts";
+import type { Broker } from "../application/imported-broker.ts";
+import type { BrokerStack } from "../stack/broker-stack.ts";
+
+/** Says which broker a `GatewayService` serves, where it runs, and who can log in. */
+export interface GatewayServiceProps {
+  /** A broker of this app, or the result of `Broker.fromNetwork`. */
+  readonly broker: BrokerStack | Broker;
+  /** The network of the load balancer and the tasks. */
+  readonly vpc: IVpc;
+  /** The load balancer's certificate. TLS ends there. */
+  readonly certificate: ICertificate;
+  /** The logins, as the JSON of `--users-file`. A task reads the secret only when it starts. */
+  readonly users: ISecret;
+  /** The names, patterns or definitions that clients can send to and consume from. */
+  readonly destinations: readonly NameOrDefinition[];
+  /**
+   * The host in the URLs. Clients check that the certificate covers it.
+   * @default - the load balancer's own name, with a warning
+   */
+  readonly domainName?: string;
+  /** Gets an alias record for `domainName`. @default - you create the record */
+  readonly hostedZone?: IHostedZone;
+  /** They need a route to AWS's APIs and to the images. @default - a private subnet in each zone */
+  readonly vpcSubnets?: SubnetSelection;
+  /** Makes commits atomic, with a DynamoDB table of the service's own. @default true */
+  readonly atomicCommits?: boolean;
+  /** As `--defer-deletes`. @default false */
+  readonly deferDeletes?: boolean;
+  /** As `--fifo`: a matching name stands for `NAME.fifo`, which is granted too. @default none */
+  readonly fifo?: readonly string[];
+  /** As `--topic`: topics to receive from the start, which are granted too. @default none */
+  readonly topics?: readonly string[];
+  /** As `--failover`. Set it only if clients list another broker's gateway. @default false */
+  readonly failover?: boolean;
+  /** As `--limit`. The limits apply to each task. @default - the command's defaults */
+  readonly limits?: Partial<GatewayLimits>;
+  /** As `--drain-timeout`, up to 100 seconds. @default 20 seconds */
+  readonly drainTimeout?: Duration;
+  /** The fixed number of tasks. @default 2 */
+  readonly desiredCount?: number;
+  /** Each task's CPU units. The gateway uses one core, which is 1024. @default 512 */
+  readonly cpu?: number;
+  /** Each task's memory. Allow over six times `limits.maxBufferedBytes`. @default 2048 */
+  readonly memoryLimitMiB?: number;
+  /** An ECS cluster in `vpc`. @default - a new cluster */
+  readonly cluster?: ICluster;
+  /** Runs the gateway. It needs Node.js 24 for x86-64. @default - `node:24-slim` from ECR Public */
+  readonly nodeImage?: ContainerImage;
+  /** Downloads the gateway. It needs `sh` and `aws`, as root. @default - from ECR Public */
+  readonly awsCliImage?: ContainerImage;
+}

@@ -1,0 +1,31 @@
+import { stat } from "node:fs/promises";
+import { dirname } from "node:path";
+import { build } from "esbuild";
+import { bundling } from "../../infra/constructs/bundling.ts";
+import { packageFile } from "../../infra/package-files.ts";
+import { sdkVersionsOnly } from "../bundles.ts";
+import { writeNotices } from "./notices.ts";
+
+/** A regression limit for the minified size: that of the first version plus 10%. */
+export const gatewayLimitKb = 2_150;
+
+/** Bundles the gateway into one file with licence notices beside it, and returns its size in bytes. */
+export async function buildGateway(outfile: string): Promise<number> {
+  const { metafile } = await build({
+    entryPoints: [packageFile("cli/gateway.entry.ts")],
+    outfile,
+    bundle: true,
+    platform: "node",
+    format: bundling.format,
+    target: bundling.target,
+    mainFields: bundling.mainFields,
+    minify: bundling.minify,
+    keepNames: bundling.keepNames,
+    banner: { js: bundling.banner },
+    plugins: [sdkVersionsOnly],
+    metafile: true,
+    logLevel: "warning",
+  });
+  await writeNotices(dirname(outfile), metafile);
+  return (await stat(outfile)).size;
+}

@@ -1,0 +1,277 @@
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { Duration, type Stack } from "aws-cdk-lib";
+import { type IVpc, SecurityGroup, SubnetType, Vpc } from "aws-cdk-lib/aws-ec2";
+import { ContainerImage } from "aws-cdk-lib/aws-ecs";
+import { HostedZone } from "aws-cdk-lib/aws-route53";
+import { AwsSolutionsChecks } from "cdk-nag";
+import { describe, expect, test } from "vitest";
+import { createProgram } from "../../cli/program.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
+import { errorCodes } from "../../infra/gateway/alarms.ts";
+import { BrokerStack, type GatewayServiceProps } from "../../infra/index.ts";
+import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
+import { packageFile } from "../../infra/package-files.ts";
+import { listAnnotations } from "../support/template/annotations.ts";
+import { resolveTemplate } from "../support/template/deployed.ts";
+import { addGatewayStack } from "../support/template/gateway.ts";
+import { anApp, usAccount } from "../support/template/networks.ts";
+
+type Overrides = Parameters<typeof addGatewayStack>[2];
+
+const keyArn = `arn:aws:kms:us-east-1:${usAccount}:key/11111111-2222-3333-4444-555555555555`;
+
+function aNetwork(settings: object = {}) {
+  const us = { region: "us-east-1", account: usAccount, ...settings };
+  return parseNetworkOrThrow({ network: "orders", brokers: { us } } as NetworkInput);
+}
+
+function build(overrides: Overrides = {}, settings: object = {}) {
+  return addGatewayStack(anApp(), aNetwork(settings), overrides);
+}
+
+function describeStack(stack: Stack) {
+  const template = resolveTemplate(stack);
+  const list = (type: string) => template.ofType(`AWS::${type}`).map((each) => each.properties);
+  const [task] = list("ECS::TaskDefinition");
+  const [container, download] = task?.ContainerDefinitions ?? [];
+  const policy = JSON.stringify(template.identityPolicy(task?.TaskRoleArn.split("/").at(-1)));
+  return { template, list, container, download, policy };
+}
+
+const synthesise = (overrides?: Overrides, settings?: object) =>
+  describeStack(build(overrides, settings).stack);
+
+describe("by default", () => {
+  const { stack, gateway } = build();
+  const { template, list, container, download, policy } = describeStack(stack);
+
+  test("serves Amazon MQ's ports with TLS, from an internal load balancer", () => {
+    expect([gateway.openwireUrl, gateway.amqpUrl, gateway.stompUrl]).toEqual([
+      "ssl://mq.example.com:61617",
+      "amqps://mq.example.com:5671",
+      "stomp+ssl://mq.example.com:61614",
+    ]);
+    expect(list("ElasticLoadBalancingV2::LoadBalancer")).toMatchObject([{ Scheme: "internal" }]);
+    expect(list("ElasticLoadBalancingV2::Listener")).toMatchObject(
+      [61617, 5671, 61614].map((Port) => ({ Port, Protocol: "TLS" })),
+    );
+    expect(listAnnotations(stack, "warning")).toEqual([]);
+  });
+
+  test("admits only the load balancer to the tasks, and no one to the load balancer", () => {
+    for (const group of list("EC2::SecurityGroup"))
+      expect(group.SecurityGroupIngress).toBeUndefined();
+    expect(list("EC2::SecurityGroupIngress")).toMatchObject(
+      [61617, 5671, 61614, 9464].map((FromPort) => ({
+        FromPort,
+        GroupId: expect.stringMatching(/^GatewayService/),
+        SourceSecurityGroupId: expect.stringMatching(/^GatewayNetworkClients/),
+      })),
+    );
+  });
+
+  test("keeps connections open until the gateway drains them, and keeps tasks in an outage", () => {
+    const groups = list("ElasticLoadBalancingV2::TargetGroup");
+    expect(groups).toHaveLength(3);
+    for (const group of groups) {
+      expect(group).toMatchObject({ HealthCheckPath: "/metrics", HealthCheckPort: "9464" });
+      expect(group.TargetGroupAttributes).toEqual(
+        expect.arrayContaining([
+          { Key: "deregistration_delay.connection_termination.enabled", Value: "false" },
+          { Key: "preserve_client_ip.enabled", Value: "true" },
+        ]),
+      );
+    }
+    expect(container.StopTimeout).toBe(120);
+    expect(list("ECS::Service")).toMatchObject([
+      { DesiredCount: 2, DeploymentConfiguration: { MinimumHealthyPercent: 100 } },
+    ]);
+  });
+
+  test("runs as a user on a read-only root, after the download, with logins from the secret", () => {
+    expect(container).toMatchObject({
+      User: "1000:1000",
+      ReadonlyRootFilesystem: true,
+      DependsOn: [{ ContainerName: download.Name, Condition: "SUCCESS" }],
+      Secrets: [{ Name: "SPANMQ_GATEWAY_USERS", ValueFrom: expect.stringContaining("secret:mq") }],
+    });
+    expect(container.Command).toContain("--listen=0.0.0.0:5671");
+    expect(download.Essential).toBe(false);
+  });
+
+  test("makes commits atomic, with a table that outlasts the stack", () => {
+    const [table] = template.ofType("AWS::DynamoDB::Table");
+    expect(table).toMatchObject({ deletionPolicy: "RetainExceptOnCreate" });
+    expect(container.Command).toContainEqual(expect.stringMatching(/^--transaction-table=Gateway/));
+    expect(policy).toContain("/index/pending");
+  });
+
+  test("grants its destinations, and no other assets than gateways", () => {
+    for (const text of ["q-orders-*", "t-prices-*", "/*.mjs"]) expect(policy).toContain(text);
+    expect(policy).not.toMatch(/us-[qt]-\*|s3:List|secretsmanager/);
+  });
+
+  test("alarms only on codes that the source has", () => {
+    const source = ["gateway/warning.ts", "client/errors/errors.ts"]
+      .map((file) => readFileSync(packageFile(file), "utf8"))
+      .join();
+    const [errors, warnings] = list("Logs::MetricFilter");
+    for (const code of errorCodes) {
+      expect(source).toContain(`| "${code}"`);
+      expect(errors?.FilterPattern).toContain(`($.code = "${code}")`);
+    }
+    expect(warnings?.FilterPattern).toBe('{ $.event = "warning" }');
+  });
+});
+
+test("admits an allowed application on the OpenWire port, and names the load balancer in DNS", () => {
+  const { stack, gateway } = build((scope) => ({
+    hostedZone: HostedZone.fromHostedZoneAttributes(scope, "Zone", {
+      hostedZoneId: "Z1",
+      zoneName: "example.com",
+    }),
+  }));
+  const application = SecurityGroup.fromSecurityGroupId(stack, "Shop", "sg-0123abcd");
+  gateway.connections.allowDefaultPortFrom(application);
+  const { list } = describeStack(stack);
+  expect(list("EC2::SecurityGroupIngress")).toContainEqual(
+    expect.objectContaining({
+      SourceSecurityGroupId: "sg-0123abcd",
+      GroupId: expect.stringMatching(/^GatewayNetworkClients/),
+      FromPort: 61617,
+    }),
+  );
+  expect(list("Route53::RecordSet")).toMatchObject([{ Name: "mq.example.com.", Type: "A" }]);
+});
+
+test("passes options that the command accepts, and grants what they imply", () => {
+  const { container, policy } = synthesise(
+    {
+      destinations: ["bills", "audit"],
+      fifo: ["bills"],
+      topics: ["rates"],
+      failover: true,
+      atomicCommits: false,
+      limits: { maxConnections: 50 },
+      drainTimeout: Duration.minutes(1),
+      nodeImage: ContainerImage.fromRegistry("example/node"),
+    },
+    { deployment: { restrictConsumers: true } },
+  );
+  const command = createProgram().commands.find((each) => each.name() === "gateway");
+  expect(command?.parseOptions(container.Command.slice(1)).unknown).toEqual([]);
+  expect(command?.opts()).toMatchObject({
+    ...{ network: "orders", broker: "us", region: "us-east-1" },
+    ...{ fifo: ["bills"], topic: ["rates"], failover: true },
+    ...{ limit: { maxConnections: 50 }, drainTimeout: 60_000 },
+  });
+  expect(container.Image).toBe("example/node");
+  for (const text of ["q-bills.fifo", "sys-ingress.fifo", "rates"]) expect(policy).toContain(text);
+  expect(policy).not.toMatch(/q-audit\.fifo|sns:Publish/);
+});
+
+test("has no table without atomic commits", () => {
+  const { list, container } = synthesise({ atomicCommits: false });
+  expect(list("DynamoDB::Table")).toEqual([]);
+  expect(container.Command.join()).not.toContain("--transaction-table");
+});
+
+test("applies the broker's deployment settings, and satisfies cdk-nag", () => {
+  const deployment = {
+    alarmTopic: "pager",
+    encryptionKey: keyArn,
+    permissionsBoundary: "boundary",
+    logRetentionDays: 7,
+    tags: { team: "shop" },
+  };
+  const { stack } = build({}, { deployment, largeMessages: true });
+  const { list } = describeStack(stack);
+  const topic = [`arn:aws:sns:us-east-1:${usAccount}:pager`];
+  expect(list("CloudWatch::Alarm")).toMatchObject(
+    Array(5).fill({ AlarmActions: topic, OKActions: topic }),
+  );
+  expect(list("DynamoDB::Table")).toMatchObject([{ SSESpecification: { KMSMasterKeyId: keyArn } }]);
+  expect(list("Logs::LogGroup")).toMatchObject([{ RetentionInDays: 7 }]);
+  expect(list("IAM::Role")).toMatchObject(
+    Array(2).fill({
+      PermissionsBoundary: `arn:aws:iam::${usAccount}:policy/boundary`,
+      Tags: [{ Key: "team", Value: "shop" }],
+    }),
+  );
+  expect(new AwsSolutionsChecks(stack.node.root).validateScope(stack).violations).toEqual([]);
+});
+
+test("replaces its tasks only for a setting that a running consumer cannot follow", () => {
+  const labelsFor = (policy: object) =>
+    synthesise({}, { destinationPolicies: [{ destination: "queue://orders.>", ...policy }] })
+      .container.DockerLabels;
+  const before = labelsFor({});
+  expect(labelsFor({ replayWhenNoConsumers: true })).toEqual(before);
+  expect(labelsFor({ messageGroups: true })).not.toEqual(before);
+});
+
+test("deploys after a broker of the same app", () => {
+  const [app, network] = [anApp(), aNetwork()];
+  const broker = new BrokerStack(app, "Us", { network, broker: "us" });
+  const { stack } = addGatewayStack(app, network, { broker });
+  app.synth();
+  expect(stack.dependencies).toEqual([broker]);
+});
+
+test("gives its tasks addresses of their own in public subnets", () => {
+  const subnetConfiguration = [{ name: "public", subnetType: SubnetType.PUBLIC }];
+  const { list } = synthesise((stack) => ({
+    vpc: new Vpc(stack, "Own", { subnetConfiguration }) as IVpc,
+  }));
+  expect(list("ECS::Service")[0]?.NetworkConfiguration.AwsvpcConfiguration.AssignPublicIp).toBe(
+    "ENABLED",
+  );
+});
+
+test.for<[string, Overrides]>([
+  ["has no domainName", { domainName: undefined as never }],
+  ["can buffer 1536 MiB", { memoryLimitMiB: 1024 }],
+  [
+    "is in isolated subnets",
+    (stack) => ({ vpc: new Vpc(stack, "Own", { natGateways: 0 }) as IVpc }),
+  ],
+])("warns that it %s", ([text, overrides]) => {
+  expect(listAnnotations(build(overrides).stack, "warning")).toContainEqual(
+    expect.stringContaining(text),
+  );
+});
+
+test.for<[object, string]>([
+  [{ users: undefined }, "needs `users`"],
+  [{ users: [{ username: "shop", password: "secret" }] }, "needs `users`"],
+  [{ certificate: undefined }, "needs `certificate`"],
+  [{ broker: "us" }, "needs `broker`"],
+  [{ destinations: [] }, "needs its clients' `destinations`"],
+  [{ topics: "prices" }, "needs a list as `topics`"],
+  [{ fifo: ["orders.fifo"] }, "give the name that applications use"],
+  [{ limits: { links: 1 } }, "limits has no links"],
+  [{ limits: { maxFrameBytes: 100 } }, "use a whole number from 512"],
+  [{ drainTimeout: Duration.minutes(2) }, "at most 100 seconds"],
+  [{ desiredCount: 0 }, "at least 1"],
+  [{ hostedZone: {}, domainName: undefined }, "needs `domainName`"],
+])("refuses bad props, case %#", ([overrides, problem]) => {
+  expect(() => build(overrides as Partial<GatewayServiceProps>)).toThrow(problem);
+});
+
+test("refuses a stack in another region than its broker", () => {
+  const broker = new BrokerStack(anApp(), "Eu", {
+    network: aNetwork({ region: "eu-west-1" }),
+    broker: "us",
+  });
+  expect(() => build({ broker })).toThrow("must be in the account and region of broker us");
+});
+
+test("spanmq/cdk does not load ECS or load balancers until an app uses them", () => {
+  const script = `await import(${JSON.stringify(packageFile("infra/index.ts"))});
+    const { cache } = (await import("node:module")).createRequire(import.meta.url);
+    console.log(Object.keys(cache).join("\\n"));`;
+  const loaded = execFileSync(process.execPath, ["--input-type=module", "--eval", script]);
+  expect(String(loaded)).toMatch(/aws-sqs.lib/);
+  expect(String(loaded)).not.toMatch(/aws-(ecs|elasticloadbalancingv2|route53).lib/);
+});

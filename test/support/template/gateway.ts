@@ -1,0 +1,30 @@
+import { type App, Stack } from "aws-cdk-lib";
+import { Certificate } from "aws-cdk-lib/aws-certificatemanager";
+import { Vpc } from "aws-cdk-lib/aws-ec2";
+import { Secret } from "aws-cdk-lib/aws-secretsmanager";
+import type { Network } from "../../../core/config/network.ts";
+import { Broker, GatewayService, type GatewayServiceProps } from "../../../infra/index.ts";
+
+type Overrides = Partial<GatewayServiceProps> | ((stack: Stack) => Partial<GatewayServiceProps>);
+
+/** Adds a stack with a gateway for the network's first broker, and imports what the gateway needs. */
+export function addGatewayStack(app: App, network: Network, overrides: Overrides = {}) {
+  const [{ id, region, account }] = network.brokers as [Network["brokers"][number]];
+  const stack = new Stack(app, "Messaging", { env: { account, region } });
+  const arn = (service: string, name: string) => `arn:aws:${service}:${region}:${account}:${name}`;
+  const gateway = new GatewayService(stack, "Gateway", {
+    broker: Broker.fromNetwork(stack, "Broker", { network, broker: id }),
+    vpc: Vpc.fromVpcAttributes(stack, "Vpc", {
+      vpcId: "vpc-0123abcd",
+      availabilityZones: [`${region}a`, `${region}b`],
+      privateSubnetIds: ["subnet-0123abcd", "subnet-4567abcd"],
+      privateSubnetRouteTableIds: ["rtb-0123abcd", "rtb-4567abcd"],
+    }),
+    certificate: Certificate.fromCertificateArn(stack, "Certificate", arn("acm", "certificate/1")),
+    users: Secret.fromSecretCompleteArn(stack, "Users", arn("secretsmanager", "secret:mq-AbCdEf")),
+    domainName: "mq.example.com",
+    destinations: ["orders.>", "topic://prices.>"],
+    ...(typeof overrides === "function" ? overrides(stack) : overrides),
+  });
+  return { stack, gateway };
+}
