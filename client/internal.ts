@@ -58,6 +58,19 @@ export { createPartnerOpener } from "./standby/partner-markers.ts";
 export { continueUnprotected } from "./standby/send-option.ts";
 export { createReceiptJournal } from "./standby/standby.ts";
 export { runOutsideTrace } from "./tracing/outside-trace.ts";
+export { createGatewayOutput } from "./transaction/gateway-output.ts";
+export { maxRowBytes } from "./transaction/gateway-rows.ts";
+export { identify } from "./transaction/identity.ts";
+export {
+  isRefusedPermanently,
+  type Outbox as CommitOutbox,
+  openOutbox,
+  pendingError,
+  sendOutputs,
+} from "./transaction/outbox.ts";
+export type { GatewayCommit, Output } from "./transaction/store.ts";
+export { sweep } from "./transaction/sweep.ts";
+export type { ConditionError } from "./transaction/writes.ts";
 export { createScheduleChecker } from "./warnings/broker-properties.ts";
 export { guardProblemListener, printProblem } from "./warnings/listener.ts";
 export { createTypoChecker } from "./warnings/mistyped-destinations.ts";

@@ -14,6 +14,10 @@ export interface GatewayCounters {
   commitCount: number;
   /** Transactions that were rolled back. */
   rollbackCount: number;
+  /** Commits that were written to `transactionTable`. Always set by the gateway. */
+  storedCommitCount?: number;
+  /** Messages that were deleted because an earlier commit had consumed them. Always set. */
+  repeatedInputCount?: number;
 }
 
 /** Totals for one ActiveMQ peer since the gateway started. */
@@ -41,5 +45,7 @@ export function createCounters(): Required<GatewayCounters> {
     acknowledgedCount: 0,
     commitCount: 0,
     rollbackCount: 0,
+    storedCommitCount: 0,
+    repeatedInputCount: 0,
   };
 }

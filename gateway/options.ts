@@ -35,6 +35,12 @@ export interface GatewayOptions extends BrokerOptions {
    * gateway of a broker needs its own. @default it waits for their leases
    */
   readonly id?: string | undefined;
+  /**
+   * Makes commits atomic, even if the gateway dies. It names an `AuditTable` in the broker's region,
+   * which all gateways of the broker must share. A commit can then consume at most 99 messages.
+   * @default a crash during a commit can repeat its sends, or leave only some of them sent
+   */
+  readonly transactionTable?: string | undefined;
   /** Topics to receive from the start, so that their subscribers open at once. @default none */
   readonly topics?: readonly string[] | undefined;
   /**
@@ -81,6 +87,7 @@ const portSchema = integerSchema("must be a port from 0 to 65535", 0, 65_535).op
 const durationSchema = integerSchema("must be a positive number of milliseconds", 1, maxLimit);
 const idRule = "must be a name of 1 to 255 characters, such as gateway-1";
 const topicsRule = "must be a list of topic names, such as prices";
+const tableRule = "must be the name of a DynamoDB table, such as once";
 const hostRule = "must be an IP address of this machine, such as 127.0.0.1 or 0.0.0.0";
 const pemSchema = z.string("must be PEM text").includes("-----BEGIN ", "must be PEM text");
 
@@ -99,6 +106,10 @@ const optionsSchema = z.strictObject({
   allowPlaintext: booleanSchema().default(false),
   fifo: z.array(z.string(), "must be a list of patterns, such as queue://orders.>").default([]),
   id: z.string(idRule).trim().min(1, idRule).max(255, idRule).optional(),
+  transactionTable: z
+    .string(tableRule)
+    .regex(/^[\w.-]{3,255}$/, tableRule)
+    .optional(),
   topics: z.array(z.string(topicsRule), topicsRule).default([]),
   failover: booleanSchema().default(false),
   healthCheckIntervalMs: durationSchema.default(30_000),

@@ -5,6 +5,7 @@
 export type GatewayWarningCode =
   | "SENDS_DROPPED"
   | "INPUT_LOST"
+  | "INPUT_REPEATED"
   | "MESSAGE_DISCARDED"
   | "DRAIN_OVERDUE"
   | "DISK_FAILED"

@@ -5,6 +5,8 @@ import type { Runtime } from "./runtime.ts";
 /** Applies to the gateway of every broker in a local network. */
 export interface LocalGatewayOptions
   extends Pick<GatewayOptions, "failover" | "fifo" | "limits" | "onProblem"> {
+  /** Makes commits atomic. The network creates the table, unless it is `onceTable`. @default none */
+  readonly transactionTable?: string | undefined;
   /** The first broker's AMQP port. The other brokers take the next ports. @default free ports */
   readonly port?: number | undefined;
   /** The first broker's OpenWire port. 0 selects free ports. @default no OpenWire */

@@ -144,12 +144,13 @@ export async function startNetwork(
     if (options.tick !== false) await startUptimeRecords(openStateStores(network, runtime));
     // The emulator shares its tables between regions.
     const { dynamodb } = runtime.clientsFor("us-east-1");
-    if (onceTable) await createOnceTable(dynamodb, onceTable);
+    const gatewayOptions = gateway === true ? {} : gateway || undefined;
+    for (const name of new Set([onceTable, gatewayOptions?.transactionTable]))
+      if (name) await createOnceTable(dynamodb, name);
     for (const table of tables) await createTable(dynamodb, table);
     // A module can connect as it loads, so the brokers must be running.
     for (const { region, functionName } of handlers)
       await warmUp(buildArn("lambda", region, `function:${functionName}`));
-    const gatewayOptions = gateway === true ? {} : gateway;
     if (gatewayOptions)
       gateways = await startGateways(network.network, network.brokers, runtime, gatewayOptions);
   } catch (error) {

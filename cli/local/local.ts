@@ -9,8 +9,17 @@ import {
   resolveNetworkFile,
   selectBroker,
 } from "../network/network-file.ts";
-import { createFailoverOption, createFifoOption } from "../servers/gateway.ts";
-import { createIntegerParser, defaultPort, maxPort } from "../terminal/arguments.ts";
+import {
+  createFailoverOption,
+  createFifoOption,
+  createTransactionTableOption,
+} from "../servers/gateway.ts";
+import {
+  createIntegerParser,
+  defaultPort,
+  maxPort,
+  parseTableName,
+} from "../terminal/arguments.ts";
 import { escapeLine, print, printStatus, toJson } from "../terminal/output.ts";
 import { waitForShutdownSignal } from "../terminal/shutdown.ts";
 import { readDrillCommands } from "./drill.ts";
@@ -33,6 +42,7 @@ interface LocalFlags {
   readonly stompPort?: number;
   readonly fifo?: readonly string[];
   readonly failover?: boolean;
+  readonly transactionTable?: string;
   readonly verbose?: boolean;
   readonly json?: boolean;
 }
@@ -102,6 +112,7 @@ export function addLocalCommand(program: Command): void {
     .addOption(createPortOption("--stomp-port <port>", "STOMP", 61613))
     .addOption(createFifoOption().implies({ gateway: true }))
     .addOption(createFailoverOption().implies({ gateway: true }))
+    .addOption(createTransactionTableOption().implies({ gateway: true }))
     .option("--no-console", "do not serve the web console")
     .addOption(new Option("--verbose", "show the brokers' logs and metrics").conflicts("json"))
     .option("--json", "print one line of JSON when the network is ready")
@@ -116,11 +127,6 @@ function createPortOption(flags: string, protocol: string, usualPort: number): O
   )
     .argParser(createIntegerParser(0, 65_535))
     .implies({ gateway: true });
-}
-
-function parseTableName(name: string): string {
-  if (/^[\w.-]{3,255}$/.test(name)) return name;
-  throw new InvalidArgumentError("Use 3 to 255 letters, digits, dots, hyphens and underscores.");
 }
 
 function parseTableFlag(text: string, earlier: readonly LocalTable[] = []): LocalTable[] {
@@ -170,6 +176,7 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
       stompPort: flags.stompPort,
       fifo: flags.fifo,
       failover: flags.failover,
+      transactionTable: flags.transactionTable,
       onProblem: ({ message }) => printStatus(`warning: ${escapeLine(message)}`),
     },
   });

@@ -3,6 +3,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import type { GrantSelection } from "../../infra/access/policy-document.ts";
 import { fileArgumentHelp, resolveNetworkFile, selectBroker } from "../network/network-file.ts";
+import { parseTableName } from "../terminal/arguments.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
 import { print, printStatus } from "../terminal/output.ts";
 import { createAccountOption } from "./account-option.ts";
@@ -24,7 +25,8 @@ const examples = `
 Examples:
   spanmq policy --broker us --account 123456789012 --send "orders.>" "topic://prices"
   spanmq policy --broker eu --consume orders.new --send orders.done > policy.json
-  spanmq policy --broker eu --lambda orders.billing`;
+  spanmq policy --broker eu --lambda orders.billing
+  spanmq policy --broker us --send ">" --consume ">" --transaction-table once`;
 
 export function addPolicyCommand(program: Command): void {
   program
@@ -40,6 +42,11 @@ export function addPolicyCommand(program: Command): void {
     .option("--request <destinations...>", "send requests and receive the replies")
     .option("--lambda <destinations...>", "consume declared destinations as a Lambda function")
     .option("--durable <names...>", "read declared durable subscriptions, each CLIENT_ID:NAME")
+    .option(
+      "--transaction-table <name>",
+      "commit through this table, as a gateway or with transact",
+      parseTableName,
+    )
     .option("--verify", 'send and consume the test messages of "spanmq verify --role ARN"')
     .option("--read-only", "read status and listings, but no messages")
     .option("--operate", "use the whole admin API and CLI")

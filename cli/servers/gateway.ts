@@ -10,7 +10,7 @@ import {
   type ConnectionFlags,
   connectToBroker,
 } from "../network/connection.ts";
-import { createIntegerParser, parseDurationMs } from "../terminal/arguments.ts";
+import { createIntegerParser, parseDurationMs, parseTableName } from "../terminal/arguments.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
 import { escapeLine, print, printStatus, toJson } from "../terminal/output.ts";
 import { waitForShutdownSignal } from "../terminal/shutdown.ts";
@@ -23,6 +23,7 @@ interface GatewayFlags extends ConnectionFlags {
   readonly fifo?: readonly string[];
   readonly failover?: boolean;
   readonly id?: string;
+  readonly transactionTable?: string;
   readonly topic?: readonly string[];
   readonly usersFile?: string;
   readonly tlsCert?: string;
@@ -43,6 +44,7 @@ Examples:
   spanmq gateway --broker us
   spanmq gateway --broker us --openwire-port 61616 --stomp-port 61613
   spanmq gateway --broker us --openwire-port 61616 --failover
+  spanmq gateway --broker us --openwire-port 61616 --transaction-table once
   spanmq gateway --broker us --fifo 'queue://orders.>' --health-port 9464
   spanmq gateway --broker us --id gateway-1 --topic prices
   spanmq gateway --broker us --listen 0.0.0.0:5671 --users-file users.json \\
@@ -91,6 +93,7 @@ export function addGatewayCommand(program: Command): void {
     )
     .addOption(createFifoOption())
     .addOption(createFailoverOption())
+    .addOption(createTransactionTableOption())
     .option("--id <name>", "unique name under which a restart takes over its subscriptions")
     .option(
       "--topic <name>",
@@ -131,6 +134,13 @@ export function createFailoverOption(): Option {
     "--failover",
     "move clients to another gateway in an outage or after a promotion",
   );
+}
+
+export function createTransactionTableOption(): Option {
+  return new Option(
+    "--transaction-table <name>",
+    "make the commits of gateway clients atomic, with this DynamoDB table",
+  ).argParser(parseTableName);
 }
 
 function parseAddress(text: string): NonNullable<GatewayFlags["listen"]> {
@@ -201,6 +211,7 @@ async function startGateway(
     fifo,
     failover: flags.failover,
     id: flags.id,
+    transactionTable: flags.transactionTable,
     topics: flags.topic,
     limits: flags.limit,
     drainTimeoutMs: flags.drainTimeout,

@@ -106,3 +106,8 @@ export function createDestinationArgument(): Argument {
   const description = "queue://NAME or topic://NAME; a bare name is a queue";
   return new Argument("<destination>", description).argParser(parseDestinationArgument);
 }
+
+export function parseTableName(name: string): string {
+  if (/^[\w.-]{3,255}$/.test(name)) return name;
+  throw new InvalidArgumentError("Use 3 to 255 letters, digits, dots, hyphens and underscores.");
+}

@@ -70,11 +70,13 @@ export interface SendOptions {
 /** The key of a send option that only the gateway sets, for fields that its producers choose. */
 export const gatewayFields = Symbol("gatewayFields");
 
+export type GatewayFields = Pick<
+  ProducerMessage,
+  "timestamp" | "expiration" | "native" | "jmsMessageId" | "amqpDetails" | "connection"
+>;
+
 export interface GatewaySendOptions extends SendOptions {
-  readonly [gatewayFields]?: Pick<
-    ProducerMessage,
-    "timestamp" | "expiration" | "native" | "jmsMessageId" | "amqpDetails" | "connection"
-  >;
+  readonly [gatewayFields]?: GatewayFields;
 }
 
 /** Validates the arguments of `send` or `publish`, so that the broker can route the message. */

@@ -5,20 +5,27 @@ import { encodeProducer } from "../../core/message/encode/encode.ts";
 import { toPublication } from "../../core/message/formats/publication.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { type SendOptions, toProducerMessage } from "../message/outgoing.ts";
+import { applyDeduplicationId } from "./deduplication.ts";
 import { checkSize } from "./producer.ts";
 import { applySchedule } from "./schedule.ts";
 import { applySendToken } from "./send-token.ts";
 
+/** Stands for the pointer that replaces a large body. */
+const pointerPlaceholder = "x".repeat(1_024);
+
 /** Throws if a send would refuse the message for its options or size. Calls no AWS service. */
 export function checkMessage(
-  { config, requireFeature }: ConnectionContext,
+  context: ConnectionContext,
   destination: Destination,
   body: string | Uint8Array,
   options: SendOptions,
 ): void {
-  const unscheduled = toProducerMessage(destination, body, options, Date.now());
+  const { config, requireFeature } = context;
+  const canOffload = hasLargeMessages(config) && body.length > pointerPlaceholder.length;
+  const sentBody = canOffload ? pointerPlaceholder : body;
+  const basic = toProducerMessage(destination, sentBody, options, Date.now());
+  const unscheduled = applyDeduplicationId(basic, options, context);
   const message = applySchedule(unscheduled, options, requireFeature);
-  if (hasLargeMessages(config)) return;
   const wire = encodeProducer(applySendToken(message, options, config));
   checkSize(message, includesTopic(destination) ? toPublication(wire, "base64") : wire);
 }

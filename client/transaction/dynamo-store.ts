@@ -1,4 +1,9 @@
-import { type DynamoDBClient, PutItemCommand, ScanCommand } from "@aws-sdk/client-dynamodb";
+import {
+  type DynamoDBClient,
+  PutItemCommand,
+  ScanCommand,
+  type TransactWriteItem,
+} from "@aws-sdk/client-dynamodb";
 import { createDynamoClients } from "../../aws/clients/clients.ts";
 import { poolsOption } from "../../aws/clients/pool-group.ts";
 import { type Row, readRow } from "../../aws/dynamodb/rows.ts";
@@ -6,6 +11,13 @@ import { describeFailure } from "../../core/error-text.ts";
 import { resolveAwsSetup } from "../credentials/aws-config.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { writeTransaction } from "./dynamo-commit.ts";
+import {
+  checkInputCount,
+  isFromGateway,
+  listFurtherKeys,
+  readGatewayOutputs,
+  toGatewayRows,
+} from "./gateway-rows.ts";
 import type { TransactionHost } from "./host.ts";
 import type { Commit, CommitStore } from "./store.ts";
 import { getAction } from "./writes.ts";
@@ -36,26 +48,47 @@ export function createDynamoCommitStore(
     }
   }
 
+  function read(key: string): Promise<Row | undefined> {
+    return call("read a commit", (dynamo) => readRow({ dynamo, table }, { claim: { S: key } }));
+  }
+
+  function put(Item: Row): TransactWriteItem {
+    return { Put: { TableName: table, Item } };
+  }
+
+  function putNew(Item: Row): TransactWriteItem {
+    return { Put: { TableName: table, Item, ConditionExpression: "attribute_not_exists(claim)" } };
+  }
+
   return {
-    read: (key) =>
-      call("read a commit", async (dynamo) => {
-        const row = await readRow({ dynamo, table }, { claim: { S: key } });
-        return row && fromRow(key, row);
-      }),
-    commit(commit, writes) {
-      const Put = {
-        TableName: table,
-        Item: toRow(commit),
-        ConditionExpression: "attribute_not_exists(claim)",
-      };
+    async read(key) {
+      const row = await read(key);
+      const commit = row && fromRow(key, row);
+      if (!commit?.pending || !row?.rows) return commit;
+      const further = await Promise.all(listFurtherKeys(key, Number(row.rows.N)).map(read));
+      const outputs = readGatewayOutputs([row, ...further]);
+      return outputs ? { key, pending: { ...commit.pending, outputs } } : { key };
+    },
+    async commit({ inputKeys = [], ...commit }, writes) {
+      const [row, ...further] = toRows(commit);
+      checkInputCount(inputKeys.length, further.length + 1);
+      const markers = inputKeys.map((key) => putNew(toRow({ key, outputsKey: commit.key })));
       // DynamoDB's error may not say which table failed.
       const tables = [...new Set(writes.map((write) => getAction(write).TableName))].join(", ");
       const subject = tables ? `a transaction that writes to ${tables}` : "a transaction";
-      return call(`confirm ${subject}`, (dynamo) => writeTransaction(dynamo, writes, { Put }));
+      const all = [...writes, ...markers, ...further.map(put)];
+      await call(`confirm ${subject}`, (dynamo) => writeTransaction(dynamo, all, putNew(row)));
     },
-    async markSent({ pending: _sent, ...commit }) {
-      const command = new PutItemCommand({ TableName: table, Item: toRow(commit) });
-      await call("record that outputs were sent", (dynamo) => dynamo.send(command));
+    async markSent(sent) {
+      const { pending: _sent, ...commit } = sent;
+      const Item = toRow(commit);
+      const keys = listFurtherKeys(commit.key, toRows(sent).length);
+      const emptied = keys.map((key) => put(toRow({ key })));
+      await call<unknown>("record that outputs were sent", (dynamo) =>
+        emptied.length > 0
+          ? writeTransaction(dynamo, emptied, put(Item))
+          : dynamo.send(new PutItemCommand({ TableName: table, Item })),
+      );
     },
     async listPending(committedBy) {
       const found: { readonly key: string; readonly committedAt: number }[] = [];
@@ -81,12 +114,21 @@ export function createDynamoCommitStore(
   };
 }
 
+/** Returns the commit's own row, and the further rows that a gateway's outputs need. */
+function toRows(commit: Commit): [Row, ...Row[]] {
+  const { key, pending } = commit;
+  if (!pending || !isFromGateway(pending)) return [toRow(commit)];
+  const [own, ...further] = toGatewayRows(key, pending);
+  return [{ ...toRow({ key, pending: { ...pending, outputs: [] } }), ...own }, ...further];
+}
+
 /** The attribute names are stored, so they must not change. */
-function toRow({ key, pending, topic, attempt, isRefused }: Commit): Row {
+function toRow({ key, pending, topic, attempt, isRefused, outputsKey }: Commit): Row {
   const row: Row = { claim: { S: key } };
   if (topic) row.topic = { S: topic };
   if (attempt) row.attempt = { S: attempt };
   if (isRefused) row.refused = { BOOL: true };
+  if (outputsKey) row.outputsKey = { S: outputsKey };
   if (!pending)
     return { ...row, expires: { N: `${Math.ceil(Date.now() / 1_000) + retentionSeconds}` } };
   return {
@@ -96,12 +138,13 @@ function toRow({ key, pending, topic, attempt, isRefused }: Commit): Row {
   };
 }
 
-function fromRow(key: string, { outbox, topic, attempt, refused }: Row): Commit {
+function fromRow(key: string, { outbox, topic, attempt, refused, outputsKey }: Row): Commit {
   return {
     key,
     ...(outbox?.S && { pending: JSON.parse(outbox.S) }),
     ...(topic?.S && { topic: topic.S }),
     ...(attempt?.S && { attempt: attempt.S }),
     ...(refused?.BOOL && { isRefused: true }),
+    ...(outputsKey?.S && { outputsKey: outputsKey.S }),
   };
 }

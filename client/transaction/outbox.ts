@@ -6,6 +6,7 @@ import type { Connection } from "../api/connection.ts";
 import { SpanMqError, type SpanMqErrorCode } from "../errors/errors.ts";
 import { chooseSendMethod, isFifoDestination } from "../message/outgoing.ts";
 import { createDynamoCommitStore } from "./dynamo-store.ts";
+import { restoreGatewayFields } from "./gateway-output.ts";
 import { getHost, type TransactionHost } from "./host.ts";
 import { transactScope } from "./identity.ts";
 import { toSendBody, toSendOptions } from "./output.ts";
@@ -91,8 +92,9 @@ async function sendInOrder(
 ): Promise<void> {
   for (const output of outputs) {
     const method = chooseSendMethod(output.destination);
+    const options = restoreGatewayFields(output, toSendOptions(output));
     try {
-      await connection[method](output.destination, toSendBody(output), toSendOptions(output));
+      await connection[method](output.destination, toSendBody(output), options);
     } catch (error) {
       // The broker has accepted such a message. Only the standby's copy is missing.
       if ((error as SpanMqError).code !== "UNPROTECTED") throw error;

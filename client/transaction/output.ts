@@ -46,8 +46,7 @@ export function createOutput(
   const { properties: _properties, delayMs: _delayMs, signal: _signal, ...options } = given;
   const output: Output = {
     destination: toDestinationKey(destination),
-    body:
-      typeof body === "string" ? { text: body } : { base64: Buffer.from(body).toString("base64") },
+    body: toStoredBody(body),
     properties: mapValues(message.properties ?? {}, toStoredProperty),
     options: {
       ...options,
@@ -62,6 +61,12 @@ export function createOutput(
     buildMessage(context, destination, sentBody, toSendOptions(output), createdAt),
   );
   return output;
+}
+
+export function toStoredBody(body: string | Uint8Array): Output["body"] {
+  return typeof body === "string"
+    ? { text: body }
+    : { base64: Buffer.from(body).toString("base64") };
 }
 
 export function toSendBody({ body }: Output): string | Uint8Array {
@@ -99,7 +104,7 @@ function checkSendable({ config, id }: Context, message: ProducerMessage): void 
     checkSize(message, toPublication(encodeProducer({ connection: id, ...message }), "base64"));
 }
 
-function toStoredProperty(property: PropertyValue): StoredProperty {
+export function toStoredProperty(property: PropertyValue): StoredProperty {
   if (!("value" in property) || typeof property.value !== "number") return { ...property };
   return {
     type: property.type,

@@ -1,6 +1,6 @@
 import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
 import type { PropertyValue } from "../../core/message/message.ts";
-import type { SendOptions } from "../message/outgoing.ts";
+import type { GatewayFields, SendOptions } from "../message/outgoing.ts";
 
 /** A message to send after the commit. It is stored as JSON, so its fields must not change. */
 export interface Output {
@@ -13,6 +13,8 @@ export interface Output {
   readonly options: SendOptions;
   /** When `options.timeToLive` started, in milliseconds since the epoch. */
   readonly createdAt: number;
+  /** Set for each output of a gateway's commit. */
+  readonly gatewayFields?: GatewayFields;
 }
 
 /** The outputs of a commit, some or all of which may still be unsent. Stored as JSON. */
@@ -36,6 +38,14 @@ export interface Commit {
   readonly attempt?: string;
   /** A condition failed, so the handler's alternative committed. */
   readonly isRefused?: true;
+  /** In a gateway's marker for a message that it consumed: the key of the commit with the outputs. */
+  readonly outputsKey?: string;
+}
+
+/** A gateway's commit, which can consume several messages. */
+export interface GatewayCommit extends Commit {
+  /** Each key gets a marker in the same transaction. `CONDITION_FAILED` lists those that exist. */
+  readonly inputKeys?: readonly string[];
 }
 
 export interface CommitStore {
@@ -45,7 +55,7 @@ export interface CommitStore {
    * Stores the record and applies the writes, all or nothing. Rejects if the key exists. After any
    * rejection, only `read` can tell whether some attempt has committed.
    */
-  commit(commit: Commit, writes: readonly TransactWriteItem[]): Promise<void>;
+  commit(commit: GatewayCommit, writes: readonly TransactWriteItem[]): Promise<void>;
   /** Removes the outputs, and keeps the rest of the record for 15 days. */
   markSent(commit: Commit): Promise<void>;
   /** Lists the keys of pending commits up to this time, oldest first. It can lag behind writes. */

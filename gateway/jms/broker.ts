@@ -4,6 +4,7 @@ import type { Destination } from "../../core/destination/destination.ts";
 import type { Budget } from "../budget.ts";
 import type { GatewayCounters, PeerCounters } from "../counters.ts";
 import type { GatewayLimits } from "../limits.ts";
+import type { CommitTable } from "./committing/commit-table.ts";
 import type { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import type { Prefetchers } from "./consuming/prefetchers.ts";
 import type { SampleScheduler } from "./consuming/sample-scheduler.ts";
@@ -29,6 +30,8 @@ export interface Broker {
   /** Logs a request that a login's rights do not allow. */
   readonly reportDenial: (text: string) => void;
   readonly prefetchers: Prefetchers;
+  /** Set if commits are atomic. */
+  readonly commitTable: CommitTable | undefined;
   readonly temporaries: Temporaries;
   readonly deliveryCounts: DeliveryCounts;
   /** By username. See `Rights`. */

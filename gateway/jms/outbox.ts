@@ -1,17 +1,12 @@
 import { classifySendError } from "../../aws/errors.ts";
 import { SpanMqError } from "../../client/index.ts";
-import {
-  continueUnprotected,
-  type GatewaySendOptions,
-  gatewayFields,
-  isFifoDestination,
-} from "../../client/internal.ts";
+import { continueUnprotected, isFifoDestination } from "../../client/internal.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
-import { isScheduleProperty } from "../../core/message/schedule-properties.ts";
 import { isRefusal, Refusal } from "../errors.ts";
 import { estimatePendingMemory } from "../memory.ts";
 import type { Broker } from "./broker.ts";
+import { hasSchedule, withPublisher } from "./sending/jms-options.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
 /** A connection gets no more room to send while this much memory waits for AWS. */
@@ -25,8 +20,8 @@ export type SendResult =
 
 /** Sends the messages of one connection. Those of one FIFO group keep their order. */
 export class Outbox {
+  readonly connectionId: string;
   readonly #broker: Broker;
-  readonly #connectionId: string;
   readonly #drop: (error: Error) => void;
   readonly #onRoom: () => void;
   readonly #lastByGroup = new Map<string, Promise<SendResult>>();
@@ -46,7 +41,7 @@ export class Outbox {
     onRoom: () => void,
   ) {
     this.#broker = broker;
-    this.#connectionId = connectionId;
+    this.connectionId = connectionId;
     this.#drop = drop;
     this.#onRoom = onRoom;
   }
@@ -95,7 +90,7 @@ export class Outbox {
     const { temporaries, counters } = this.#broker;
     if (!temporaries.has(message.destination) || hasSchedule(message.options)) return false;
     const isTopic = message.destination.kind === "temp-topic";
-    const options = isTopic ? withPublisher(message.options, this.#connectionId) : message.options;
+    const options = isTopic ? withPublisher(message.options, this.connectionId) : message.options;
     if (!temporaries.handOver({ ...message, options })) return false;
     counters.sentCount += 1;
     return true;
@@ -123,7 +118,7 @@ export class Outbox {
     return result;
   }
 
-  async #sendNow({ destination, body, options: given }: Outgoing): Promise<SendResult> {
+  async #sendNow({ destination, body, options: given, isStored }: Outgoing): Promise<SendResult> {
     // No protocol has an answer for "accepted, but unprotected", and a client resends after any other.
     const options = continueUnprotected(given);
     const { client, counters, recentSends, prefetchers } = this.#broker;
@@ -131,7 +126,7 @@ export class Outbox {
     try {
       if (destination.kind.endsWith("queue")) await client.send(key, body, options);
       else {
-        const id = await client.publish(key, body, withPublisher(options, this.#connectionId));
+        const id = await client.publish(key, body, withPublisher(options, this.connectionId));
         // A scheduled message goes to the subscribers that exist when it is due.
         if (!hasSchedule(options)) prefetchers.feeds.notePublished(id);
       }
@@ -140,6 +135,7 @@ export class Outbox {
       return accepted;
     } catch (error) {
       if (isCertain(error)) return { status: "rejected", error };
+      if (isStored) return { status: "in-doubt", error };
       if (!this.#hasDoubt) this.#drop(inDoubtError(key, error));
       this.#hasDoubt = true;
       return { status: "in-doubt", error };
@@ -156,17 +152,6 @@ const skipped: SendResult = {
     "the message was not sent, because an earlier message of its FIFO group failed",
   ),
 };
-
-/** Names the client's connection, and not the gateway's own, for `noLocal` subscribers. */
-function withPublisher(options: GatewaySendOptions, connection: string): GatewaySendOptions {
-  return { ...options, [gatewayFields]: { ...options[gatewayFields], connection } };
-}
-
-function hasSchedule(options: GatewaySendOptions): boolean {
-  if (options.delayMs || options.deliverAt) return true;
-  const values = { ...options.properties, ...options[gatewayFields]?.native };
-  return Object.keys(values).some(isScheduleProperty);
-}
 
 /** Whether the failure proves that the broker does not have the message. */
 function isCertain(error: unknown): boolean {

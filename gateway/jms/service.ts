@@ -5,6 +5,7 @@ import {
   createConnectionId,
   createScheduleChecker,
   openContext,
+  openOutbox,
   SpanMqError,
 } from "../../client/internal.ts";
 import type { Destination } from "../../core/destination/destination.ts";
@@ -16,6 +17,7 @@ import type { GatewayLimits } from "../limits.ts";
 import type { Peer } from "../server/protocol.ts";
 import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
+import { CommitTable } from "./committing/commit-table.ts";
 import { ClientConnection, type ConnectionOptions } from "./connection.ts";
 import { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { canHaveFeed } from "./consuming/feeds.ts";
@@ -38,6 +40,7 @@ interface ServiceOptions {
   /** Destination patterns, such as `queue://orders.>`, whose names stand for FIFO destinations. */
   readonly fifo: readonly string[];
   readonly id?: string | undefined;
+  readonly transactionTable?: string | undefined;
   readonly warnsAboutOrder?: boolean;
   readonly limits: GatewayLimits;
   readonly counters: Required<GatewayCounters>;
@@ -47,7 +50,7 @@ interface ServiceOptions {
 
 /** Serves the connections of one gateway, whatever their protocol. */
 export interface Service {
-  readonly broker: Pick<Broker, "context" | "peers">;
+  readonly broker: Pick<Broker, "context" | "peers" | "commitTable">;
   /** Includes the closed connections whose sends or commits have not finished. */
   readonly connections: ReadonlySet<ClientConnection>;
   /** Opens the connection of a client that has logged in. Throws a `Refusal` otherwise. */
@@ -68,8 +71,9 @@ export async function openService(options: ServiceOptions): Promise<Service> {
 
 export function createService(
   context: ConnectionContext,
-  { id, fifo, warnsAboutOrder, limits, counters }: Omit<ServiceOptions, "broker" | "onProblem">,
+  options: Omit<ServiceOptions, "broker" | "onProblem">,
 ): Service {
+  const { id, fifo, transactionTable, warnsAboutOrder, limits, counters } = options;
   const addresses = createAddressMap(fifo, context.config);
   // The checks of a client's request cannot wait for a read, so an idle gateway keeps reading.
   const watchTimer = setInterval(() => void context.watch.refresh(), watchIntervalMs).unref();
@@ -80,7 +84,13 @@ export function createService(
     transactions: new Budget(limits.maxBufferedBytes),
     deliveries: new Budget(limits.maxBufferedBytes),
   };
-  const prefetchers = new Prefetchers(context, client, deliveryCounts, budgets.deliveries, id);
+  const commitTable = transactionTable
+    ? new CommitTable(context, openOutbox(client, transactionTable), counters)
+    : undefined;
+  const prefetchers = new Prefetchers(context, client, deliveryCounts, budgets.deliveries, {
+    gatewayId: id,
+    commitTable,
+  });
   const temporaries = new Temporaries(context, client, deliveryCounts, budgets.deliveries);
   const checkName = createNameChecker(context);
   const broker: Broker = {
@@ -93,6 +103,7 @@ export function createService(
     newQueues: new NewQueues(context),
     reportDenial: createLimitedReporter("RIGHT_DENIED", context.onProblem),
     prefetchers,
+    commitTable,
     temporaries,
     deliveryCounts,
     replyAddresses: new Map(),
@@ -133,6 +144,7 @@ export function createService(
       await Promise.all([...connections].map(({ finished }) => finished));
       await temporaries.close();
       await prefetchers.close();
+      await commitTable?.close();
       await client.close();
     },
   };

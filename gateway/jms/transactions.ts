@@ -1,8 +1,10 @@
 import { SpanMqError } from "../../client/index.ts";
-import { checkMessage } from "../../client/internal.ts";
+import { checkMessage, sleep } from "../../client/internal.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
+import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
+import { type CommitTable, freshMessageMs } from "./committing/commit-table.ts";
 import type { HeldMessage, Outcome } from "./consuming/held-message.ts";
 import type { Outbox, SendResult } from "./outbox.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
@@ -94,12 +96,16 @@ export class Transactions {
    * if it has closed the connection, and the client must get no answer.
    *
    * Crash window: if the gateway dies meanwhile, some outputs may have been sent, and SQS redelivers
-   * the inputs that were not deleted yet.
+   * the inputs that were not deleted yet. Only a commit table lets another gateway finish the commit.
    */
   async commit(id: string): Promise<boolean> {
     const transaction = this.#take(id);
     this.#committingCount += 1;
+    const { commitTable } = this.#broker;
     try {
+      if (transaction.failure) throw transaction.failure;
+      if (commitTable && needsTable(transaction))
+        return await this.#commitAtomically(commitTable, transaction);
       if (await this.#sendOutputs(transaction)) return await this.#settleInputs(transaction);
       failInputs(transaction);
       return false;
@@ -125,9 +131,49 @@ export class Transactions {
       if (!owner || transaction.owner === owner) this.rollback(id);
   }
 
+  /** The write decides the commit. No failure after it changes the client's answer. */
+  async #commitAtomically(table: CommitTable, transaction: Transaction): Promise<boolean> {
+    const { context, temporaries } = this.#broker;
+    const { inputs, outputs } = transaction;
+    const consumed = inputs.filter(({ outcome }) => outcome === "accepted");
+    // A reply inside the gateway would not outlive it, so the table does not need it.
+    const replies = outputs.filter(({ destination }) => temporaries.has(destination));
+    for (const { destination, body, options } of replies)
+      checkMessage(context, destination, body, options);
+    const result = await table.write(
+      consumed.map(({ message }) => message.message),
+      outputs.filter(({ destination }) => !temporaries.has(destination)),
+      this.#outbox.connectionId,
+    );
+    if (result.status === "unanswered") {
+      this.#drop(result.error);
+      // The write can still arrive, and a gateway reads no marker for a fresh message.
+      await sleep(freshMessageMs);
+      failInputs(transaction);
+      return false;
+    }
+    if (result.status === "stored") {
+      const send = (message: Outgoing): Promise<SendResult> => this.#outbox.send(message);
+      const results = await Promise.all(result.outputs.map(send));
+      const [failure] = results.filter((each) => each.status !== "accepted");
+      table.finish(result.commit, failure?.error);
+      for (const each of await Promise.all(replies.map(send)))
+        if (each.status !== "accepted") this.#reportLostReply(each.error);
+    }
+    // The markers keep an input that was not deleted from being delivered again.
+    await this.#deleteInputs(transaction);
+    this.#countCommit(transaction);
+    return true;
+  }
+
+  #reportLostReply(cause: unknown): void {
+    this.#broker.counters.droppedCount += 1;
+    const text = `a commit could not send a message to a temporary destination: ${describeFailure(cause)}`;
+    this.#broker.context.onProblem(createWarning("SENDS_DROPPED", text, { cause }));
+  }
+
   /** Returns false if it has dropped the connection, because a rollback would be untrue. */
-  async #sendOutputs({ outputs, failure }: Transaction): Promise<boolean> {
-    if (failure) throw failure;
+  async #sendOutputs({ outputs }: Transaction): Promise<boolean> {
     // Otherwise every attempt would send the other outputs again.
     if (outputs.length > 1)
       for (const { destination, body, options } of outputs)
@@ -161,21 +207,30 @@ export class Transactions {
     return [...results, ...(await send(local))];
   }
 
-  async #settleInputs({ inputs }: Transaction): Promise<boolean> {
-    const { counters } = this.#broker;
-    for (const { message, outcome } of inputs) message.settle(outcome);
-    const accepted = inputs.filter(({ outcome }) => outcome === "accepted");
-    const deletions = await Promise.all(accepted.map(({ message }) => message.deleted));
-    if (deletions.includes(false)) {
+  async #settleInputs(transaction: Transaction): Promise<boolean> {
+    if (!(await this.#deleteInputs(transaction))) {
       const text =
         "a commit could not delete all the messages that it had received, so the gateway " +
         "closed the connection. Those messages will be redelivered";
       this.#drop(new SpanMqError(text, { code: "ACKNOWLEDGE_FAILED" }));
       return false;
     }
-    counters.acknowledgedCount += accepted.length;
-    counters.commitCount += 1;
+    this.#countCommit(transaction);
     return true;
+  }
+
+  /** Applies each input's outcome. Returns whether SQS has deleted all the accepted ones. */
+  async #deleteInputs({ inputs }: Transaction): Promise<boolean> {
+    for (const { message, outcome } of inputs) message.settle(outcome);
+    const accepted = inputs.filter(({ outcome }) => outcome === "accepted");
+    const deletions = await Promise.all(accepted.map(({ message }) => message.deleted));
+    return !deletions.includes(false);
+  }
+
+  #countCommit({ inputs }: Transaction): void {
+    const { counters } = this.#broker;
+    counters.acknowledgedCount += inputs.filter(({ outcome }) => outcome === "accepted").length;
+    counters.commitCount += 1;
   }
 
   #undo(transaction: Transaction): void {
@@ -220,6 +275,11 @@ export class Transactions {
     if (transaction) return transaction;
     throw new Refusal("unknown-transaction", "the transaction has ended or never began");
   }
+}
+
+/** One send alone is atomic already. A commit without sends can only repeat its inputs. */
+function needsTable({ inputs, outputs }: Transaction): boolean {
+  return outputs.length > 1 || (outputs.length === 1 && inputs.length > 0);
 }
 
 /** The application has seen every message that it did not release, so that delivery counts. */

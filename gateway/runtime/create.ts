@@ -60,7 +60,7 @@ export interface SpanMqGateway extends Gateway {
  * Starts a gateway through which AMQP 1.0, OpenWire and STOMP clients use a broker.
  *
  * @throws SpanMqError `INVALID_ARGUMENT` for an invalid or unsafe option, and `BROKER_NOT_FOUND` if
- * the broker is not deployed in the region.
+ * the broker is not deployed in the region. `STORE_UNAVAILABLE` if it cannot read `transactionTable`.
  * @example
  * const gateway = await createGateway({ network: "orders", broker: "us", region: "us-east-1" });
  * process.once("SIGTERM", () => gateway.close());
@@ -83,6 +83,7 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
     broker,
     id,
     fifo,
+    transactionTable: settings.transactionTable,
     warnsAboutOrder,
     limits,
     counters,
@@ -99,6 +100,7 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
 
   function getStatus(): GatewayStatus {
     const { connectionCount, openedCount, violationCount, lostInputCount } = listener;
+    const { peers, commitTable } = service.broker;
     const status = {
       state,
       connectionCount,
@@ -106,8 +108,8 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
       violationCount,
       lostInputCount,
       counters: { ...counters },
+      ...(commitTable && { overdueCommitCount: commitTable.sweeper.overdueCount }),
     };
-    const { peers } = service.broker;
     return peers.size > 0
       ? { ...status, peers: structuredClone(Object.fromEntries(peers)) }
       : status;
@@ -135,6 +137,7 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
   }
 
   try {
+    await service.broker.commitTable?.start();
     const endpoints = await listenOnPorts(listener, service, settings);
     if (healthPort !== undefined)
       monitor = await startMonitor({

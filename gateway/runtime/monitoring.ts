@@ -21,6 +21,8 @@ export interface GatewayStatus {
   /** Connections that ended before the gateway had handled all their input. Always set. */
   readonly lostInputCount?: number;
   readonly counters: Readonly<GatewayCounters>;
+  /** The commits whose messages the last sweep could not send. Set with `transactionTable`. */
+  readonly overdueCommitCount?: number;
   /** By `BROKER/CONNECTOR`. Absent until an ActiveMQ peer has connected. */
   readonly peers?: Readonly<Record<string, Readonly<PeerCounters>>>;
 }
@@ -69,6 +71,17 @@ const definitions: readonly Definition[] = [
   ),
   defineCounter("commitCount", "commits_total", "Transactions that were committed."),
   defineCounter("rollbackCount", "rollbacks_total", "Transactions that were rolled back."),
+  defineCounter("storedCommitCount", "stored_commits_total", "Commits written to the table."),
+  defineCounter(
+    "repeatedInputCount",
+    "repeated_inputs_total",
+    "Messages deleted because an earlier commit had consumed them.",
+  ),
+  [
+    "overdue_commits",
+    "Commits whose messages the last sweep could not send.",
+    (report) => report.overdueCommitCount ?? 0,
+  ],
 ];
 
 const peerDefinitions: readonly (readonly [name: string, help: string, key: keyof PeerCounters])[] =

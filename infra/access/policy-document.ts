@@ -13,6 +13,7 @@ import {
 } from "./destinations.ts";
 import { getOperatorPermissions, getReadOnlyPermissions } from "./operators.ts";
 import type { Permission } from "./statements.ts";
+import { getTransactionPermissions } from "./transactions.ts";
 
 /** The grants of one role. The lists hold destination names or patterns. */
 export interface GrantSelection {
@@ -22,6 +23,8 @@ export interface GrantSelection {
   readonly lambda?: readonly string[];
   /** Declared durable subscriptions, as `clientID:subscriptionName`. */
   readonly durable?: readonly string[];
+  /** The name of a table in the broker's region. */
+  readonly transactionTable?: string;
   readonly readOnly?: boolean;
   readonly operate?: boolean;
 }
@@ -55,13 +58,23 @@ export function buildPolicyDocument(
 
 function listPermissions(topology: Topology, selection: GrantSelection): Permission[] {
   const { config, local } = topology;
-  const { send, consume, request, lambda, durable = [], readOnly, operate } = selection;
+  const {
+    send,
+    consume,
+    request,
+    lambda,
+    durable = [],
+    transactionTable,
+    readOnly,
+    operate,
+  } = selection;
   return [
     send ? getSendPermissions(local, parseGrantDestinations(send)) : [],
     consume ? getConsumePermissions(local, parseGrantDestinations(consume)) : [],
     request ? getRequestPermissions(local, parseGrantDestinations(request)) : [],
     lambda ? getLambdaPermissions(local, parseLambdaSources(config, lambda)) : [],
     durable.flatMap((name) => getDurablePermissions(local, getSubscriptionArn(topology, name))),
+    transactionTable ? getTransactionPermissions(local.tableArn(transactionTable)) : [],
     readOnly ? getReadOnlyPermissions(topology) : [],
     operate ? getOperatorPermissions(topology) : [],
   ].flat();

@@ -2,6 +2,8 @@ import { RemovalPolicy, Validations } from "aws-cdk-lib";
 import { AttributeType, BillingMode, ProjectionType, Table } from "aws-cdk-lib/aws-dynamodb";
 import { Grant, type IGrantable, type PolicyDocument } from "aws-cdk-lib/aws-iam";
 import type { Construct } from "constructs";
+import type { Permission } from "../access/statements.ts";
+import { getTransactionPermissions, pendingIndex } from "../access/transactions.ts";
 
 /** The settings that an `AuditTable` leaves open. Its key, expiry and billing mode are fixed. */
 export interface AuditTableProps {
@@ -31,7 +33,6 @@ export const auditActions = [
   "dynamodb:GetItem",
 ];
 
-const pendingIndex = "pending";
 const indexedTables = new WeakSet<Table>();
 
 /**
@@ -76,8 +77,8 @@ export class AuditTable extends Table {
   }
 
   /**
-   * Grants what `transactional` and `spanmq outbox` need on this table. The first call also adds
-   * the index `pending`, which holds only the commits with unsent outputs.
+   * Grants what `transactional`, `spanmq outbox` and a gateway's `transactionTable` need. The first
+   * call also adds the index `pending`, which holds only the commits with unsent outputs.
    *
    * @param grantee The function or role that handles messages. It also needs access to the tables
    * that it writes, and `grantSend` for its outputs.
@@ -90,17 +91,9 @@ export class AuditTable extends Table {
         projectionType: ProjectionType.KEYS_ONLY,
       });
     indexedTables.add(this);
-    // IAM authorizes each action of a transaction as if it were a call of its own.
-    const items = Grant.addToPrincipal({
-      grantee,
-      actions: ["dynamodb:GetItem", "dynamodb:PutItem"],
-      resourceArns: [this.tableArn],
-    });
-    const index = Grant.addToPrincipal({
-      grantee,
-      actions: ["dynamodb:Scan"],
-      resourceArns: [`${this.tableArn}/index/${pendingIndex}`],
-    });
-    return items.combine(index);
+    const grant = ({ actions, resources }: Permission): Grant =>
+      Grant.addToPrincipal({ grantee, actions: [...actions], resourceArns: [...resources] });
+    const [items, index] = getTransactionPermissions(this.tableArn);
+    return grant(items).combine(grant(index));
   }
 }

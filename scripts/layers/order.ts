@@ -148,6 +148,7 @@ export const roots: readonly Root[] = [
       // What the protocols share
       "jms",
       "jms/consuming",
+      "jms/committing",
       "jms/sending",
       "jms/destinations",
       "server",

@@ -1,4 +1,4 @@
-import { type Connection, SpanMqError, type SpanMqMessage } from "../../../client/index.ts";
+import type { Connection } from "../../../client/index.ts";
 import {
   type ConnectionContext,
   ConsumerRegistry,
@@ -18,21 +18,20 @@ import {
   getDurableId,
   peerNamePrefix,
 } from "../../../core/destination/durable-queue.ts";
-import { describeFailure } from "../../../core/error-text.ts";
 import { connectionId } from "../../../core/ids.ts";
 import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { Budget } from "../../budget.ts";
 import { Refusal } from "../../errors.ts";
-import { createWarning } from "../../warning.ts";
+import type { CommitTable } from "../committing/commit-table.ts";
 import type { RouteChecker } from "../destinations/route-warnings.ts";
 import { describeActivity } from "./activity.ts";
-import { readCamelPrefix } from "./camel-ids.ts";
 import { Competitors } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
 import { canHaveFeed, Feeds, type OpenPrefetcher } from "./feeds.ts";
 import type { HeldMessage } from "./held-message.ts";
 import { Predecessors } from "./predecessors.ts";
 import { Prefetcher } from "./prefetcher.ts";
+import { isDisplacement, stuckMessageError, withoutHandlerStack } from "./problems.ts";
 import { ReplyRoutes } from "./reply-routes.ts";
 import { waitForRouting } from "./routing.ts";
 import { Selection } from "./selection.ts";
@@ -64,6 +63,11 @@ export interface PrefetcherRequest {
   readonly peerLink?: string | undefined;
 }
 
+interface PrefetchersOptions {
+  readonly gatewayId?: string | undefined;
+  readonly commitTable?: CommitTable | undefined;
+}
+
 interface Running extends OpenPrefetcher {
   /** The queue or durable subscription whose messages it competes for. */
   readonly subject: string;
@@ -89,6 +93,7 @@ export class Prefetchers {
   readonly #client: Connection;
   readonly #counts: DeliveryCounts;
   readonly #budget: Budget;
+  readonly #commitTable: CommitTable | undefined;
   readonly #checkReplyQueue: RouteChecker;
   readonly #running = new Map<string, Running>();
   readonly #closingBySubject = new Map<string, Closing>();
@@ -100,7 +105,7 @@ export class Prefetchers {
     client: Connection,
     counts: DeliveryCounts,
     budget: Budget,
-    gatewayId?: string,
+    { gatewayId, commitTable }: PrefetchersOptions = {},
   ) {
     this.#context = {
       ...context,
@@ -113,6 +118,7 @@ export class Prefetchers {
     this.#client = client;
     this.#counts = counts;
     this.#budget = budget;
+    this.#commitTable = commitTable;
   }
 
   /** The caller must add its reader at once. The prefetcher ends some time after its last reader. */
@@ -249,6 +255,7 @@ export class Prefetchers {
       },
     };
     const registry = new ConsumerRegistry(context, stopping.signal);
+    const handler = this.#commitTable?.skipCommitted(prefetcher, durable) ?? prefetcher.handle;
     const selection =
       mode &&
       new Selection({
@@ -263,11 +270,11 @@ export class Prefetchers {
         priority: request.priority,
         signal: stopping.signal,
         addConsumer: (selector, priority) =>
-          register(registry, prefetcher, { ...request, selector, priority }),
+          register(registry, prefetcher, handler, { ...request, selector, priority }),
         onProblem: context.onProblem,
       });
     const opened = Promise.resolve(predecessors).then(async () => {
-      const subscribe = (): Promise<void> => register(registry, prefetcher, request);
+      const subscribe = (): Promise<void> => register(registry, prefetcher, handler, request);
       if (durable && this.#predecessors)
         await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
@@ -344,6 +351,7 @@ export function toPeerClientName(peerName: string): string {
 async function register(
   registry: ConsumerRegistry,
   prefetcher: Prefetcher,
+  handler: Prefetcher["handle"],
   request: PrefetcherRequest,
 ): Promise<void> {
   const { destination, selector, noLocal, exclusive, priority, durable } = request;
@@ -356,36 +364,7 @@ async function register(
     concurrency: Number.MAX_SAFE_INTEGER,
     [flowControlOption]: prefetcher,
   };
-  await registry.add(destination, prefetcher.handle, options, durable);
-}
-
-function stuckMessageError(
-  { id, destination, correlationId }: SpanMqMessage,
-  mode: SelectionMode | undefined,
-): Error {
-  if (mode === "correlation-ids" && readCamelPrefix(correlationId) !== undefined)
-    return createWarning(
-      "MESSAGE_UNDELIVERABLE",
-      `no consumer wants reply ${id} of ${destination}, probably because its request has timed ` +
-        "out: give replies a time to live",
-    );
-  return createWarning(
-    "MESSAGE_UNDELIVERABLE",
-    `message ${id} of ${destination} was settled as undeliverable-here, and no other consumer ` +
-      "has taken it: start one at this broker, or reject such messages to dead-letter them",
-  );
-}
-
-/** The handler is the gateway's own, so its stack says nothing about why the application failed. */
-function withoutHandlerStack(problem: Error): Error {
-  if (!(problem instanceof SpanMqError) || problem.code !== "HANDLER_FAILED") return problem;
-  const text = `${problem.message}: ${describeFailure(problem.cause)}`;
-  return new SpanMqError(text, { code: problem.code });
-}
-
-/** Another connection took the durable subscription, after its lease or with the gateway's id. */
-function isDisplacement(problem: Error): boolean {
-  return problem instanceof SpanMqError && problem.code === "SUBSCRIPTION_IN_USE";
+  await registry.add(destination, handler, options, durable);
 }
 
 function usesFeed(request: PrefetcherRequest): boolean {

@@ -8,4 +8,6 @@ export interface Outgoing {
   readonly options: GatewaySendOptions;
   /** See `estimateSendMemory`. */
   readonly memoryBytes: number;
+  /** The transaction table has the message, so a sweep repeats a send whose result is unknown. */
+  readonly isStored?: boolean;
 }

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 interface KnownModules {
   "admin/index.ts": typeof import("../../../admin/index.ts");
   "cli/program.ts": typeof import("../../../cli/program.ts");
+  "client/connection/connection.ts": typeof import("../../../client/connection/connection.ts");
   "client/index.ts": typeof import("../../../client/index.ts");
   "functions/telemetry/bridge.ts": typeof import("../../../functions/telemetry/bridge.ts");
   "functions/telemetry/broker.ts": typeof import("../../../functions/telemetry/broker.ts");

@@ -34,6 +34,7 @@ export async function startGateway(
   const standby = new FakeStandby(broker.context.config, { "queue://>": standbyPolicy ?? {} });
   const context = {
     ...broker.context,
+    awsOptions: options.env && { env: options.env },
     ...(standbyPolicy && standby.createClient(broker.context.onProblem)),
     deliveryCounts: {
       async add(key: string, amounts: DeliveryCount) {

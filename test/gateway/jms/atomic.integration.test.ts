@@ -1,0 +1,399 @@
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { createConnection } from "../../../client/connection/connection.ts";
+import { sweepOutbox } from "../../../client/index.ts";
+import { readPointer } from "../../../core/message/formats/pointer.ts";
+import { createStompProtocol } from "../../../gateway/stomp/protocol.ts";
+import { decodeSent } from "../../client/decode-sent.ts";
+import { FakeBroker, numbered } from "../../client/fake-broker.ts";
+import type { SendOptions } from "../../support/openwire-client.ts";
+import { connectStomp } from "../../support/stomp-client.ts";
+import { failure, startOpenWire } from "../openwire/start.ts";
+import { startCommitTables } from "./commit-table.ts";
+import { accessDenied, soon } from "./fake-gateway.ts";
+import { acceptIn } from "./jms-client.ts";
+
+const createTable = await startCommitTables();
+type Table = Awaited<ReturnType<typeof createTable>>;
+type Gateway = Awaited<ReturnType<Table["startGateway"]>>;
+
+/** Receives the inputs and sends the outputs in an OpenWire transaction. Returns its commit. */
+async function prepare(
+  { broker, client }: Gateway,
+  inputs: string[],
+  outputs: string[],
+  { to = "outputs", ...options }: SendOptions & { to?: string } = {},
+) {
+  const transactionId = client.begin();
+  if (inputs.length > 0) {
+    broker.enqueue(inputs);
+    const consumer = await client.consume("inputs");
+    await soon(() => consumer.received.length).toBe(inputs.length);
+    consumer.ack(consumer.received, "standard", transactionId);
+  }
+  for (const body of outputs) await client.send(to, body, { ...options, transactionId });
+  return () => client.commit(transactionId);
+}
+
+/** Stands for a crash after the write: no send or delete reaches AWS. */
+function cutOff({ broker }: Gateway): void {
+  broker.beforeCall = (action) =>
+    /^(Send|Publish|Delete)/.test(action) && Promise.reject(new Error("timed out"));
+}
+
+function redeliver({ broker }: Gateway, body: string): void {
+  broker.receiveCounts.set(body, 1);
+  broker.enqueue([body]);
+}
+
+async function sweep({ name, env }: Table) {
+  const broker = new FakeBroker();
+  const connection = createConnection({ ...broker.context, awsOptions: { env } });
+  const result = await sweepOutbox({ table: name, connection, minAgeMs: 0 });
+  return { ...result, broker, messages: broker.sent.map(decodeSent) };
+}
+
+function useShiftedDate(): (shiftMs: number) => void {
+  vi.useFakeTimers({ toFake: ["Date"], shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
+  return (shiftMs) => vi.setSystemTime(Date.now() + shiftMs);
+}
+
+const protocols = {
+  OpenWire: async (gateway: Gateway) => (await prepare(gateway, ["in"], ["a", "b"]))(),
+  async AMQP({ broker, amqpClient: client }: Gateway) {
+    broker.enqueue(["in"]);
+    const coordinator = await client.createCoordinator();
+    const producer = await client.createProducer("outputs");
+    const id = await coordinator.begin();
+    await acceptIn(id, await (await client.createConsumer("inputs")).take(1));
+    for (const body of ["a", "b"]) await producer.send(body, id);
+    await coordinator.commit(id);
+  },
+  async STOMP({ broker, listener, service }: Gateway) {
+    broker.enqueue(["in"]);
+    const client = await connectStomp(await listener.listen(createStompProtocol(service), 0));
+    onTestFinished(client.crash);
+    const inputs = await client.subscribe("/queue/inputs", { ack: "client" });
+    await client.request("BEGIN", { transaction: "t" });
+    await client.ack(await inputs.take(1), { transaction: "t" });
+    for (const body of ["a", "b"]) await client.send("/queue/outputs", body, { transaction: "t" });
+    await client.request("COMMIT", { transaction: "t" });
+  },
+};
+
+describe("an atomic commit", () => {
+  test("waits for one write, sends, deletes, and empties its row later", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const { broker, counters } = gateway;
+    const commit = await prepare(gateway, ["in"], ["a", "b"]);
+    table.calls.length = 0;
+    const release = Promise.withResolvers();
+    table.intercept = async (action, send) => {
+      if (action === "PutItem") await release.promise;
+      else expect([broker.sent.length, broker.queue.size]).toEqual([0, 1]);
+      return send();
+    };
+    await commit();
+    expect([broker.sentBodies, broker.queue.size]).toEqual([["a", "b"], 0]);
+    expect(table.calls).toEqual(["TransactWriteItems", "PutItem"]);
+    expect(counters).toMatchObject({ commitCount: 1, storedCommitCount: 1, sentCount: 2 });
+    release.resolve(undefined);
+    await soon(table.countPending).toBe(0);
+  });
+
+  test.each([
+    [["in 1", "in 2"], [], false],
+    [[], ["a"], false],
+    [[], ["a", "b"], true],
+    [["in"], ["a"], true],
+  ])("with inputs %j and outputs %j uses the table: %s", async (inputs, outputs, isStored) => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    await (await prepare(gateway, inputs, outputs))();
+    expect(table.calls.includes("TransactWriteItems")).toBe(isStored);
+    expect([gateway.broker.sentBodies, gateway.broker.queue.size]).toEqual([outputs, 0]);
+  });
+
+  test.each(Object.entries(protocols))(
+    "over %s is finished by the gateway that receives its input again",
+    async (_, commit) => {
+      const table = await createTable();
+      const [first, second] = [await table.startGateway(), await table.startGateway()];
+      cutOff(first);
+      await commit(first);
+      expect(first.broker.problemCodes).toContain("OUTPUTS_PENDING");
+      redeliver(second, "in");
+      const consumer = await second.client.consume("inputs");
+      await soon(() => second.broker.queue.size).toBe(0);
+      expect([second.broker.sentBodies, consumer.received]).toEqual([["a", "b"], []]);
+      expect(second.counters.repeatedInputCount).toBe(1);
+      expect(await table.countPending()).toBe(0);
+    },
+  );
+
+  test("gives a swept message the id and JMS fields of the first send", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    table.intercept = (action, send) =>
+      action === "PutItem" ? Promise.reject(accessDenied()) : send();
+    const properties = {
+      ratio: { type: "double", value: Number.NaN },
+      count: { type: "long", value: "9007199254740993" },
+      AMQ_SCHEDULED_DELAY: { type: "long", value: "5000" },
+    } as const;
+    const options = { properties, correlationId: "c", jmsType: "t", priority: 7, timestamp: 5_000 };
+    const { client } = gateway;
+    const transactionId = client.begin();
+    await client.send("outputs", "\ud800 é", { ...options, transactionId } as never);
+    const bytes = Buffer.from([0, 255]);
+    await client.send("topic://events", { type: "bytes", bytes }, { transactionId });
+    await client.commit(transactionId);
+    await soon(() => gateway.broker.problemCodes).toContain("STORE_UNAVAILABLE");
+    table.intercept = (_, send) => send();
+    const { broker, messages } = await sweep(table);
+    const toContent = ({ MessageBody, MessageAttributes }: FakeBroker["sent"][number]) => ({
+      MessageBody,
+      MessageAttributes,
+    });
+    expect(broker.sent.map(toContent)).toEqual(
+      expect.arrayContaining(gateway.broker.sent.map(toContent)),
+    );
+    expect(messages.map(({ jmsMessageId }) => jmsMessageId?.startsWith("ID:"))).toEqual([
+      true,
+      true,
+    ]);
+  });
+
+  test("keeps the expiration of a swept message", async () => {
+    const shift = useShiftedDate();
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const timestamp = Date.now();
+    const expiration = timestamp + 3_600_000;
+    cutOff(gateway);
+    await (await prepare(gateway, [], ["a", "b"], { timestamp, expiration }))();
+    shift(1_800_000);
+    const [message] = (await sweep(table)).messages;
+    expect(message?.timestamp).toBe(timestamp);
+    expect(Math.abs((message?.expiration ?? 0) - expiration)).toBeLessThan(600_000);
+  });
+
+  test("keeps the order of FIFO outputs that fill several rows, and empties each row", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const bodies = numbered(12).map((name) => name.padEnd(100_000, "é"));
+    cutOff(gateway);
+    await (await prepare(gateway, [], bodies, { to: "a.fifo" }))();
+    const { broker, sent } = await sweep(table);
+    expect([sent, broker.sentBodies.join() === bodies.join()]).toEqual([1, true]);
+    const rows = await table.scan();
+    expect(rows.map((row) => Object.keys(row).sort())).toEqual(Array(7).fill(["claim", "expires"]));
+  });
+
+  test("stores a large body in S3, if the broker has largeMessages", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    Object.assign(gateway.config, { largeMessageBrokers: ["a"] });
+    cutOff(gateway);
+    await (await prepare(gateway, ["in"], ["x".repeat(4_500_000)]))();
+    const { messages } = await sweep(table);
+    expect(messages.map((message) => readPointer(message)?.bytes)).toEqual([4_500_000]);
+  });
+
+  test("hands a reply to a temporary queue over after the write", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const to = await gateway.client.createTemporary();
+    const replies = await gateway.client.consume(to);
+    await (await prepare(gateway, [], ["a", "b"], { to }))();
+    await soon(() => replies.received.map(({ text }) => text)).toEqual(["a", "b"]);
+    expect(await table.countPending()).toBe(0);
+  });
+});
+
+describe("a commit rolls back with the reason, and sends nothing,", () => {
+  async function expectRollback(gateway: Gateway, commit: () => Promise<void>, text: string) {
+    const held = gateway.broker.queue.size;
+    await expect(commit()).rejects.toMatchObject(failure("TransactionRolledBackException", text));
+    expect([gateway.broker.sent, gateway.broker.queue.size]).toEqual([[], held]);
+  }
+
+  test.each([
+    ["at most 99 received messages", numbered(100), ["a"]],
+    ["at most 98 received messages", numbered(99), ["x".repeat(500_000)]],
+    ["at most 3993600 bytes", [], Array(4).fill("x".repeat(1_000_000))],
+    ["the limit for a queue", [], ["a", "x".repeat(1_045_000)]],
+  ])("beyond a limit: %s", async (text, inputs, outputs) => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    await expectRollback(gateway, await prepare(gateway, inputs, outputs), text);
+    expect(await table.scan()).toEqual([]);
+  });
+
+  test("but not at the limits", async () => {
+    const gateway = await (await createTable()).startGateway();
+    await (await prepare(gateway, numbered(90), Array(4).fill("x".repeat(997_000))))();
+    expect([gateway.broker.sent.length, gateway.broker.queue.size]).toEqual([4, 0]);
+  });
+
+  test("if its destination has no audit", async () => {
+    const gateway = await (await createTable()).startGateway({ enableAudit: false });
+    await expectRollback(gateway, await prepare(gateway, [], ["a", "b"]), "needs the audit");
+  });
+
+  test("if DynamoDB refuses the write", async () => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const commit = await prepare(gateway, ["in"], ["a"]);
+    table.intercept = () => Promise.reject(accessDenied());
+    await expectRollback(gateway, commit, "not allowed");
+  });
+});
+
+describe("a write without a certain result closes the connection", () => {
+  const timeOut = () => Promise.reject(new Error("timed out"));
+
+  test.each<[string, Table["intercept"], number]>([
+    ["a lost request", timeOut, 0],
+    ["a lost response", (_, send) => send().then(timeOut), 1],
+    [
+      "a refusal of the SDK's second attempt",
+      (_, send) =>
+        send().then(() =>
+          Promise.reject(Object.assign(accessDenied(), { $metadata: { attempts: 2 } })),
+        ),
+      1,
+    ],
+    [
+      "a cancellation that the first attempt caused",
+      (_, send) =>
+        send().then(() =>
+          Promise.reject(
+            Object.assign(accessDenied(), {
+              name: "TransactionCanceledException",
+              CancellationReasons: Array(2).fill({ Code: "ConditionalCheckFailed" }),
+            }),
+          ),
+        ),
+      1,
+    ],
+  ])("after %s", async (_, intercept, pendingCount) => {
+    const table = await createTable();
+    const gateway = await table.startGateway();
+    const commit = await prepare(gateway, ["in"], ["a"]);
+    table.intercept = intercept;
+    await expect(commit()).rejects.toMatchObject(failure("JMSException", "may or may not"));
+    await gateway.client.closed;
+    expect(gateway.counters).toMatchObject({ commitCount: 0, rollbackCount: 0, sentCount: 0 });
+    expect(await table.countPending()).toBe(pendingCount);
+    expect(gateway.broker.problemCodes).toContain("SEND_IN_DOUBT");
+  });
+});
+
+describe("a message that an earlier commit consumed", () => {
+  async function consumeOnce(table: Table) {
+    const first = await table.startGateway();
+    await (await prepare(first, ["in"], ["a"]))();
+    const gateway = await table.startGateway();
+    gateway.broker.headerOf = () => ({ timestamp: Date.now() });
+    return gateway;
+  }
+
+  test("is not delivered after a move to another SQS queue", async () => {
+    const { broker, client } = await consumeOnce(await createTable());
+    broker.headerOf = () => ({ timestamp: Date.now() - 60_000 });
+    broker.enqueue(["in", "other"]);
+    const consumer = await client.consume("inputs");
+    await soon(() => [broker.queue.has("in"), consumer.received.length]).toEqual([false, 1]);
+    expect(consumer.received[0]?.text).toBe("other");
+  });
+
+  test("is still delivered from another queue", async () => {
+    const gateway = await consumeOnce(await createTable());
+    redeliver(gateway, "in");
+    expect((await (await gateway.client.consume("others")).next()).text).toBe("in");
+  });
+
+  test("stays in its queue while the table cannot be read", async () => {
+    const table = await createTable();
+    const gateway = await consumeOnce(table);
+    table.intercept = () => Promise.reject(new Error("timed out"));
+    redeliver(gateway, "in");
+    const consumer = await gateway.client.consume("inputs");
+    await soon(() => gateway.broker.problemCodes).toContain("STORE_UNAVAILABLE");
+    expect([consumer.received, gateway.broker.queue.size]).toEqual([[], 1]);
+  });
+
+  /** Two applications hold the message at once, and the other one commits first. */
+  async function prepareRace(inputs: string[]) {
+    const table = await createTable();
+    const [winner, loser] = [await table.startGateway(), await table.startGateway()];
+    const commit = await prepare(loser, inputs, ["second"]);
+    await (await prepare(winner, ["in"], ["first"]))();
+    return { ...loser, commit };
+  }
+
+  test("makes a second commit succeed without its sends", async () => {
+    const { broker, commit } = await prepareRace(["in"]);
+    await commit();
+    expect([broker.sent, broker.queue.size]).toEqual([[], 0]);
+    expect(broker.problemCodes).toEqual(["INPUT_REPEATED"]);
+  });
+
+  test("closes a connection that commits it with others, and only those return", {
+    timeout: 60_000,
+  }, async () => {
+    const { broker, client, connect, commit } = await prepareRace(["in", "other"]);
+    const startedAt = performance.now();
+    await expect(commit()).rejects.toThrow("an earlier commit had consumed message in");
+    await client.closed;
+    const consumer = await (await connect()).consume("inputs");
+    await consumer.next();
+    // By then, the messages are no longer fresh, wherever the broker moves them.
+    expect(performance.now() - startedAt).toBeGreaterThan(9_000);
+    await soon(() => [...broker.queue.keys()]).toEqual(["other"]);
+    expect([consumer.received.map(({ text }) => text), broker.sent]).toEqual([["other"], []]);
+  });
+});
+
+test("a gateway reads no marker for the first receive of a fresh message", async () => {
+  const table = await createTable();
+  const { broker, client } = await table.startGateway();
+  broker.headerOf = () => ({ timestamp: Date.now() });
+  broker.enqueue(["in"]);
+  await (await client.consume("inputs")).next();
+  expect(table.calls).toEqual([]);
+});
+
+describe("a gateway's sweep", () => {
+  async function startAfterCrash(beforeStart: (gateway: Gateway) => void = () => {}) {
+    const shift = useShiftedDate();
+    const table = await createTable();
+    const crashed = await table.startGateway();
+    cutOff(crashed);
+    await (await prepare(crashed, [], ["a", "b"]))();
+    shift(20_000);
+    const gateway = await table.startGateway();
+    beforeStart(gateway);
+    await gateway.service.broker.commitTable?.start();
+    return gateway;
+  }
+
+  test("sends the outputs that another gateway left", async () => {
+    const { broker } = await startAfterCrash();
+    await soon(() => broker.sentBodies).toEqual(["a", "b"]);
+  });
+
+  test("reports and counts the commits that it cannot send", async () => {
+    const { broker, service } = await startAfterCrash(cutOff);
+    await soon(() => service.broker.commitTable?.sweeper.overdueCount).toBe(1);
+    expect(broker.problemCodes).toEqual(["OUTPUTS_PENDING"]);
+  });
+
+  test("does not start without the table", async () => {
+    const { env } = await createTable();
+    const { service } = await startOpenWire({ transactionTable: "missing", env });
+    await expect(service.broker.commitTable?.start()).rejects.toThrow("table missing: could not");
+  });
+});
