@@ -36,7 +36,10 @@ test("a gateway's commit keeps its stored names", async () => {
   expect(Object.fromEntries(names)).toEqual({
     "gateway|ID": ["outbox", "outputs", "pendingSince", "rows"],
     "gateway|ID|1": ["outputs"],
-    "tx|24f87c8c1d048858b707aebfea6819d707d46206b136fbd9f0ee789f48cb3e5c": ["expires", "outputsKey"],
+    "tx|24f87c8c1d048858b707aebfea6819d707d46206b136fbd9f0ee789f48cb3e5c": [
+      "expires",
+      "outputsKey",
+    ],
   });
   const slices = rows
     .toSorted((a, b) => String(a.claim?.S).length - String(b.claim?.S).length)
