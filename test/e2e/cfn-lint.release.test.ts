@@ -4,6 +4,7 @@ import { readNetwork } from "../../infra/network/read-network.ts";
 import { buildNetwork } from "../../infra/stack/build-network.ts";
 import { getPythonVersion, installPythonTool } from "../support/e2e/install.ts";
 import { entryNetwork } from "../support/template/entries.ts";
+import { addGatewayStack } from "../support/template/gateway.ts";
 import { anApp } from "../support/template/networks.ts";
 import { production } from "../support/template/production.ts";
 
@@ -22,8 +23,9 @@ test("cfn-lint accepts the templates in their regions", async ({ skip }) => {
   const app = anApp();
   for (const input of [production, otherPartitions, entryNetwork])
     buildNetwork(app, readNetwork(input));
+  addGatewayStack(app, readNetwork(production));
   const { stacks } = app.synth();
-  expect(stacks).toHaveLength(6);
+  expect(stacks).toHaveLength(7);
   for (const { templateFullPath, environment, stackName } of stacks) {
     const flags = ["--regions", environment.region, "--ignore-checks", redundantDependsOn];
     const { status, stdout, stderr } = spawnSync(command, [templateFullPath, ...flags], { env });

@@ -35,12 +35,13 @@ export interface SpringApp {
 export async function startSpringApp(
   role: "producer" | "consumer",
   url: string,
+  flags?: string[],
 ): Promise<SpringApp> {
   const isAmqp = url.includes("amqp");
   const urlSetting = isAmqp ? "gateway.url" : "spring.activemq.broker-url";
   const settings = [`--${urlSetting}=${url}`, `--spring.profiles.active=${role}`];
   const project = isAmqp ? "spring" : "spring-openwire";
-  const java = await startJava("SpringApp", settings, { project });
+  const java = await startJava("SpringApp", settings, { project, flags });
   return {
     convertAndSend: (address, message) =>
       java.request({ action: "convertAndSend", address, message }),

@@ -4,6 +4,8 @@ import { Vpc } from "aws-cdk-lib/aws-ec2";
 import { Secret } from "aws-cdk-lib/aws-secretsmanager";
 import type { Network } from "../../../core/config/network.ts";
 import { Broker, GatewayService, type GatewayServiceProps } from "../../../infra/index.ts";
+import { accountId } from "../../../local/resources/resource-type.ts";
+import { resolveTemplate } from "./deployed.ts";
 
 type Overrides = Partial<GatewayServiceProps> | ((stack: Stack) => Partial<GatewayServiceProps>);
 
@@ -27,4 +29,14 @@ export function addGatewayStack(app: App, network: Network, overrides: Overrides
     ...(typeof overrides === "function" ? overrides(stack) : overrides),
   });
   return { stack, gateway };
+}
+
+/** Reads what a trial needs from a stack of a local network's account. */
+export function readGatewayTask(stack: Stack) {
+  const template = resolveTemplate(stack, accountId);
+  const [task] = template.ofType("AWS::ECS::TaskDefinition");
+  const [table] = template.ofType("AWS::DynamoDB::Table");
+  const [container, download] = task?.properties.ContainerDefinitions ?? [];
+  const roleArn: string = task?.properties.TaskRoleArn;
+  return { template, container, download, roleArn, tableName: table?.arn.split("/").at(-1) ?? "" };
 }
