@@ -6,7 +6,7 @@ import { parseOptions } from "../bridge/parse-options.ts";
 import type { BrokerOptions } from "../client/index.ts";
 import { invalidArgument } from "../client/internal.ts";
 import { booleanSchema, integerSchema } from "../core/config/schema/values.ts";
-import { defaultLimits, type GatewayLimits } from "./limits.ts";
+import { defaultLimits, type GatewayLimits, getLimitRange, maxLimit } from "./limits.ts";
 import { type GatewayUser, usersSchema } from "./users.ts";
 
 /** Says which broker a gateway serves, where it listens, and who can log in. */
@@ -74,14 +74,6 @@ export interface ListenerSettings {
   readonly limits: GatewayLimits;
   readonly drainTimeoutMs: number;
 }
-
-/** Node's timers and the frames that announce limits hold 32 bits. */
-const maxLimit = 2 ** 31 - 1;
-/** Below these values, ordinary clients cannot connect. Above 256 levels, the stack could overflow. */
-const limitRanges: Partial<Record<string, readonly [number, number]>> = {
-  maxFrameBytes: [512, maxLimit],
-  maxNestingDepth: [8, 256],
-};
 
 const portSchema = integerSchema("must be a port from 0 to 65535", 0, 65_535).optional();
 const durationSchema = integerSchema("must be a positive number of milliseconds", 1, maxLimit);
@@ -163,7 +155,7 @@ function parseOwnOptions(options: Partial<GatewayOptions>): z.output<typeof opti
 
 function defineLimitSchemas(): Record<keyof GatewayLimits, z.ZodDefault<z.ZodInt>> {
   const entries = Object.entries(defaultLimits).map(([name, defaultValue]) => {
-    const [min, max] = limitRanges[name] ?? [1, maxLimit];
+    const [min, max] = getLimitRange(name);
     const rule = `must be a whole number from ${min} to ${max}`;
     return [name, integerSchema(rule, min, max).default(defaultValue)];
   });

@@ -66,7 +66,7 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
   readonly loadBalancer: elb.NetworkLoadBalancer;
   /** Holds the gateway's JSON lines. */
   readonly logGroup: logs.LogGroup;
-  /** The table of atomic commits, unless `atomicCommits` is false. It outlasts the construct. */
+  /** The table of atomic commits, unless `atomicCommits` is false. A new one outlasts the construct. */
   readonly transactionTable: AuditTable | undefined;
   /** On healthy tasks, memory, CPU, errors and warnings. They notify the broker's `alarmTopic`. */
   readonly alarms: readonly Alarm[];
@@ -75,7 +75,7 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
   constructor(scope: Construct, id: string, props: GatewayServiceProps) {
     super(scope, id);
     const topology = validateProps(this, props);
-    reportDoubtfulProps(this, props);
+    reportDoubtfulProps(this, props, topology);
     const { desiredCount = defaultTaskCount, cpu = defaultCpu } = props;
     const { logRetentionDays } = topology.config.deployment ?? {};
 
@@ -85,9 +85,8 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
       removalPolicy: RemovalPolicy.RETAIN,
     });
     const { logGroup } = this;
-    if (props.atomicCommits !== false) this.transactionTable = new AuditTable(this, "Transactions");
-    // The table can hold committed sends that no gateway has sent yet.
-    this.transactionTable?.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE);
+    if (props.atomicCommits !== false)
+      this.transactionTable = props.transactionTable ?? this.#createTable();
     const transactionTable = this.transactionTable?.tableName;
     const task = createTask(this, props, { topology, logGroup, transactionTable });
     this.grantPrincipal = task.taskRole;
@@ -127,6 +126,13 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
     const targets = balancer.openwireTargets;
     this.alarms = createAlarms(this, { service, targets, logGroup, desiredCount, cpu });
     this.#applyDeploymentSettings(topology);
+  }
+
+  #createTable(): AuditTable {
+    const table = new AuditTable(this, "Transactions");
+    // It can hold committed sends that no gateway has sent yet.
+    table.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE);
+    return table;
   }
 
   #createCluster(vpc: ec2.IVpc): ecs.ICluster {

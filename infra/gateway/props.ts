@@ -7,6 +7,7 @@ import type { ISecret } from "aws-cdk-lib/aws-secretsmanager";
 import type { NameOrDefinition } from "../../core/destination/definition.ts";
 import type { GatewayLimits } from "../../gateway/limits.ts";
 import type { Broker } from "../application/imported-broker.ts";
+import type { AuditTable } from "../constructs/audit-table.ts";
 import type { BrokerStack } from "../stack/broker-stack.ts";
 
 /** Says which broker a `GatewayService` serves, where it runs, and who can log in. */
@@ -30,8 +31,10 @@ export interface GatewayServiceProps {
   readonly hostedZone?: IHostedZone;
   /** They need a route to AWS's APIs and to the images. @default - a private subnet in each zone */
   readonly vpcSubnets?: SubnetSelection;
-  /** Makes commits atomic, with a DynamoDB table of the service's own. @default true */
+  /** Makes commits atomic, with a DynamoDB table. @default true */
   readonly atomicCommits?: boolean;
+  /** The table that the broker's other gateways use for atomic commits. @default - a new table */
+  readonly transactionTable?: AuditTable | undefined;
   /** As `--defer-deletes`. @default false */
   readonly deferDeletes?: boolean;
   /** As `--fifo`: a matching name stands for `NAME.fifo`, which is granted too. @default none */

@@ -29,6 +29,8 @@ export function validateProps(scope: Construct, props: GatewayServiceProps): Top
     if (!Array.isArray(props[key] ?? [])) refuse(`needs a list as \`${key}\``);
   if (props.hostedZone && props.domainName === undefined)
     refuse("needs `domainName`, to add a record to `hostedZone`");
+  if (props.transactionTable && props.atomicCommits === false)
+    refuse("has a `transactionTable`, so `atomicCommits` cannot be false");
   if (desiredCount !== undefined && !Token.isUnresolved(desiredCount) && !(desiredCount >= 1))
     refuse(`needs a \`desiredCount\` of at least 1, not ${desiredCount}`);
   const { region, account } = Stack.of(scope);
@@ -39,7 +41,11 @@ export function validateProps(scope: Construct, props: GatewayServiceProps): Top
 }
 
 /** Warns of props that deploy, but are likely to fail the clients. */
-export function reportDoubtfulProps(scope: Construct, props: GatewayServiceProps): void {
+export function reportDoubtfulProps(
+  scope: Construct,
+  props: GatewayServiceProps,
+  { config }: Topology,
+): void {
   const { vpc, vpcSubnets, limits, memoryLimitMiB = defaultMemoryMiB } = props;
   const warn = (id: string, text: string) =>
     Annotations.of(scope).addWarningV2(`spanmq:gateway-${id}`, `${scope.node.path} ${text}`);
@@ -56,6 +62,13 @@ export function reportDoubtfulProps(scope: Construct, props: GatewayServiceProps
       "isolated-subnets",
       "is in isolated subnets, where its tasks cannot pull from ECR Public. Use subnets with a " +
         "NAT gateway, or set nodeImage and awsCliImage and add VPC endpoints",
+    );
+  const unaudited = config.destinationPolicies?.find(({ enableAudit }) => enableAudit === false);
+  if (unaudited && props.atomicCommits !== false)
+    warn(
+      "audit",
+      `rolls back atomic commits that send to ${unaudited.destination}, because its policy has ` +
+        '"enableAudit": false. Remove that key, or set atomicCommits to false',
     );
   const bufferedBytes = limits?.maxBufferedBytes ?? defaultLimits.maxBufferedBytes;
   const neededMiB = Math.ceil((bufferKinds * bufferedBytes) / 2 ** 20);

@@ -99,8 +99,8 @@ test("the synthesised tasks lose nothing when one is stopped and one is killed",
     await annotate(
       `${signal}: all ${sent.length} handled after ${Date.now() - startedAt} ms, ${repeatCount} repeats so far`,
     );
-    const { reply } = await producer.sendAndReceive("quotes", { text: "tea" });
-    expect(reply).toMatchObject({ text: "quote for tea" });
+    const { reply } = await producer.sendAndReceive("quotes", { kind: "text", body: "tea" });
+    expect(reply).toMatchObject({ body: "quote for tea" });
     return task;
   }
 

@@ -18,6 +18,8 @@ declare global {
   const app: cdk.App, stack: cdk.Stack, pipeline: cdk.pipelines.CodePipeline;
   const role: cdk.aws_iam.Role, fn: cdk.aws_lambda.Function, accounts: cdk.aws_dynamodb.Table;
   const ordersQueue: cdk.aws_sqs.Queue, archiveQueue: typeof ordersQueue, topic: cdk.aws_sns.Topic;
+  const vpc: cdk.aws_ec2.IVpc, application: cdk.aws_ec2.IConnectable, gateway: constructs.GatewayService;
+  const certificate: cdk.aws_certificatemanager.ICertificate, hostedZone: cdk.aws_route53.IHostedZone;
   const Duration: typeof cdk.Duration, Stage: typeof cdk.Stage, lambda: typeof cdk.aws_lambda;
   const NodejsFunction: typeof cdk.aws_lambda_nodejs.NodejsFunction;
 

@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import { createProgram } from "../../cli/program.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { errorCodes } from "../../infra/gateway/alarms.ts";
-import { BrokerStack, type GatewayServiceProps } from "../../infra/index.ts";
+import { AuditTable, BrokerStack, type GatewayServiceProps } from "../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
 import { packageFile } from "../../infra/package-files.ts";
 import { listAnnotations } from "../support/template/annotations.ts";
@@ -112,12 +112,14 @@ describe("by default", () => {
     expect(policy).not.toMatch(/us-[qt]-\*|s3:List|secretsmanager/);
   });
 
-  test("alarms only on codes that the source has", () => {
+  test("alarms only on codes that the source and the guide have", () => {
     const source = ["gateway/warning.ts", "client/errors/errors.ts"]
       .map((file) => readFileSync(packageFile(file), "utf8"))
       .join();
     const [errors, warnings] = list("Logs::MetricFilter");
+    const guide = readFileSync(packageFile("docs/guides/gateway-service.md"), "utf8");
     for (const code of errorCodes) {
+      expect(guide).toContain(code);
       expect(source).toContain(`| "${code}"`);
       expect(errors?.FilterPattern).toContain(`($.code = "${code}")`);
     }
@@ -152,7 +154,6 @@ test("passes options that the command accepts, and grants what they imply", () =
       fifo: ["bills"],
       topics: ["rates"],
       failover: true,
-      atomicCommits: false,
       limits: { maxConnections: 50 },
       drainTimeout: Duration.minutes(1),
       nodeImage: ContainerImage.fromRegistry("example/node"),
@@ -175,6 +176,23 @@ test("has no table without atomic commits", () => {
   const { list, container } = synthesise({ atomicCommits: false });
   expect(list("DynamoDB::Table")).toEqual([]);
   expect(container.Command.join()).not.toContain("--transaction-table");
+});
+
+test("shares another gateway's table", () => {
+  const { list, container, policy } = synthesise((stack) => ({
+    transactionTable: new AuditTable(stack, "Shared", { tableName: "shared" }),
+  }));
+  expect(list("DynamoDB::Table")).toHaveLength(1);
+  expect(container.Command).toContain("--transaction-table=shared");
+  expect(policy).toContain("table/shared/index/pending");
+});
+
+test("warns that atomic commits need the audit", () => {
+  const settings = { destinationPolicies: [{ destination: "queue://logs", enableAudit: false }] };
+  expect(listAnnotations(build({}, settings).stack, "warning")).toEqual([
+    expect.stringContaining("rolls back atomic commits that send to queue://logs"),
+  ]);
+  expect(listAnnotations(build({ atomicCommits: false }, settings).stack, "warning")).toEqual([]);
 });
 
 test("applies the broker's deployment settings, and satisfies cdk-nag", () => {
@@ -253,6 +271,7 @@ test.for<[object, string]>([
   [{ limits: { links: 1 } }, "limits has no links"],
   [{ limits: { maxFrameBytes: 100 } }, "use a whole number from 512"],
   [{ drainTimeout: Duration.minutes(2) }, "at most 100 seconds"],
+  [{ transactionTable: {}, atomicCommits: false }, "`atomicCommits` cannot be false"],
   [{ desiredCount: 0 }, "at least 1"],
   [{ hostedZone: {}, domainName: undefined }, "needs `domainName`"],
 ])("refuses bad props, case %#", ([overrides, problem]) => {

@@ -46,7 +46,9 @@ export async function startTask(stack: Stack, options: TaskOptions): Promise<Tas
 
   const copy = `#!/bin/sh\n[ "$1 $2" = "s3 cp" ] && cp "${options.assembly}/asset.\${3##*/}" "$4"\n`;
   writeFileSync(join(root, "aws"), copy, { mode: 0o755 });
-  const [shell = "", ...script] = [...download.EntryPoint, ...toText(download.Command)].map(toLocal);
+  const [shell = "", ...script] = [...download.EntryPoint, ...toText(download.Command)].map(
+    toLocal,
+  );
   execFileSync(shell, script, { env: { PATH: `${root}${delimiter}${process.env.PATH}` } });
 
   const [, ...args] = [...container.EntryPoint, ...container.Command].map(toLocal);
