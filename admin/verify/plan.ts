@@ -1,6 +1,6 @@
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
-import { verifySegment } from "../../core/config/verify-names.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import { verifySegment } from "../../core/destination/verify.ts";
 import { acceptsDemandFor } from "../../core/link/advisory-filter.ts";
 import { formatLinkName } from "../../core/link/name.ts";
 import type { AdminBroker } from "../brokers/broker.ts";

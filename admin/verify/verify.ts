@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { type BrokerOptions, sleep } from "../../client/internal.ts";
 import { connectionRows } from "../../core/broker/state/rows.ts";
-import { listVerifyPrefixes, verifySegment } from "../../core/config/verify-names.ts";
+import { listVerifyPrefixes } from "../../core/config/verify-names.ts";
 import type { Destination } from "../../core/destination/destination.ts";
+import { verifySegment } from "../../core/destination/verify.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { type AdminNetwork, readBrokers } from "../brokers/network.ts";
 import { readDurables } from "../destinations/consumers.ts";

@@ -3,11 +3,9 @@
 import { splitComposite } from "../destination/composite.ts";
 import { type Destination, toDestination, toDestinationKey } from "../destination/destination.ts";
 import { getWildcardPrefix } from "../destination/filter.ts";
+import { verifySegment } from "../destination/verify.ts";
 import { canAutoCreate } from "./auto-create.ts";
 import type { BrokerConfig } from "./broker-config.ts";
-
-/** A segment of every test destination's name. The run's id follows it. */
-export const verifySegment = "spanmq-verify";
 
 /** Lists the prefixes that a test destination can have in a network, preferred ones first. */
 export function listVerifyPrefixes(configs: readonly BrokerConfig[]): Destination[] {

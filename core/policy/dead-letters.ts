@@ -1,5 +1,6 @@
 import { type Destination, toDestinationKey } from "../destination/destination.ts";
 import { withoutFifoSuffix } from "../destination/fifo.ts";
+import { isVerifyDestination } from "../destination/verify.ts";
 import { failureCauseProperty } from "../message/formats/dead-letter.ts";
 import type { Message } from "../message/message.ts";
 
@@ -63,19 +64,21 @@ export function getExpiryDestination(
     properties[failureCauseProperty] !== undefined
   )
     return undefined;
-  if (deliveryMode === "NON_PERSISTENT" && !strategy.processNonPersistent) return undefined;
+  if (!keepsDeadLetter(strategy, { destination, deliveryMode })) return undefined;
   const target = getDeadLetterDestination(strategy, destination, subscription);
   // A message that expires in its own dead-letter destination has nowhere else to go.
   return toDestinationKey(target) === toDestinationKey(destination) ? undefined : target;
 }
 
-/** Whether the strategy keeps a message that its consumer has given up on, or drops it. */
+/** Whether the strategy keeps an expired or failed message, or drops it. */
 export function keepsDeadLetter(
   strategy: DeadLetterStrategy,
-  { deliveryMode }: Pick<Message, "deliveryMode">,
+  { destination, deliveryMode }: Pick<Message, "destination" | "deliveryMode">,
 ): boolean {
   if (strategy.strategy === "discarding") return false;
-  return deliveryMode !== "NON_PERSISTENT" || strategy.processNonPersistent;
+  if (deliveryMode !== "NON_PERSISTENT") return true;
+  // The test messages of a failed `spanmq verify` must not raise the dead-letter alarm.
+  return strategy.processNonPersistent && !isVerifyDestination(destination);
 }
 
 /** Removes a `.fifo` suffix. Dead letters are unordered, so their queue needs no declaration. */

@@ -119,6 +119,13 @@ describe("expired messages", () => {
       are: "queue://DLQ.orders",
     },
     {
+      rule: "of spanmq verify are dropped even with processNonPersistent",
+      strategy: individual({ processNonPersistent: true }),
+      of: "queue://orders.spanmq-verify.run.0",
+      message: { deliveryMode: "NON_PERSISTENT" },
+      are: "none",
+    },
+    {
       rule: "in the dead-letter queue are dropped",
       strategy: defaultDeadLetterStrategy,
       of: "queue://ActiveMQ.DLQ",
