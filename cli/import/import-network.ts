@@ -3,7 +3,6 @@ import type { NetworkInput } from "../../core/config/define-network.ts";
 import { checkStackLimits } from "../../core/config/deployment/stack-limits.ts";
 import type { Network } from "../../core/config/network.ts";
 import { parseNetwork } from "../../core/config/parse/parse-network.ts";
-import { latestEdition } from "../../core/config/schema/network.ts";
 import { type ConfigFault, describeConfigFault } from "../../core/config/validation/fault.ts";
 import { listMissingHomes } from "../../core/config/validation/missing-homes.ts";
 import { readPath } from "../../core/config/validation/raw-input.ts";
@@ -75,7 +74,8 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
   return {
     network: {
       network: name,
-      edition: latestEdition,
+      // Later editions replace ActiveMQ's defaults for replay, redelivery and dead letters.
+      edition: 2026,
       ...(homeWarnings.length > 0 && { requireFifoHomes: false }),
       ...settings,
     },

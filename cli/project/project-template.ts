@@ -11,6 +11,7 @@ const exampleNetwork = `{
   // Network and broker names are part of every AWS resource name. Choose them before you deploy.
   "network": "orders",
   // Safe and cheap defaults for production. They never change, and any key that you set wins.
+  // A failed message is redelivered five times in 13 minutes, and then moves to ActiveMQ.DLQ.
   "edition": ${latestEdition},
   // Every broker has these queues, topics and policy keys, beside any of its own.
   "defaults": {
@@ -19,11 +20,7 @@ const exampleNetwork = `{
     "policy": {
       // Lets clients skip the brokers' functions for each eligible queue. A million single messages
       // then cost $1.27 instead of $8.70, but a send that times out can arrive twice.
-      // "direct": "auto",
-      // When a region's last consumer leaves, its messages may return to the region that sent them.
-      "replayWhenNoConsumers": true,
-      // Redelivers a failed message after 1, 5, 25, 125 and 625 s, then moves it to ActiveMQ.DLQ.
-      "redeliveryPolicy": { "maximumRedeliveries": 5, "useExponentialBackOff": true }
+      // "direct": "auto"
     }
   },
   "brokers": {

@@ -46,7 +46,7 @@ export interface Network extends Pick<BrokerConfig, "headerEncoding"> {
   readonly policySuggestions?: readonly string[];
   /** Warnings about policies that lose a standby from `defaults`. Only `spanmq check` prints them. */
   readonly overriddenStandbys?: readonly string[];
-  /** What an edition would change, if the file has none. Only `spanmq check` prints it. */
+  /** What the latest edition would change in the file. Only `spanmq check` prints it. */
   readonly editionSuggestion?: string;
   /** Advice about buckets whose owner the edition checks. `spanmq check` and synthesis print it. */
   readonly bucketSuggestions?: readonly string[];

@@ -183,8 +183,8 @@ export function warnOfUnlimitedRedelivery(
   Annotations.of(scope).addWarningV2(
     "spanmq:no-redelivery-limit",
     `${label}: a message that ${consumer.node.path} keeps failing on is never dead-lettered. ` +
-      'In the network configuration, list the destination under the broker\'s "consumers", and ' +
-      'give it a policy with "redeliveryPolicy": { "maximumRedeliveries": 5 }',
+      'In the network configuration, list the destination under the broker\'s "consumers". ' +
+      'It also needs a limit, from "edition": 2027 or "redeliveryPolicy": { "maximumRedeliveries": 5 }',
   );
 }
 

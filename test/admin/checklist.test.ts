@@ -39,7 +39,8 @@ async function listOpen(...args: Parameters<typeof check>): Promise<string[]> {
 test.for<[object, RegExp[]]>([
   [{}, []],
   [{ deployment: { ...deployment, logLevel: "info" } }, []],
-  [{ edition: undefined }, [/edition: Add "edition": 2026/, /alarms: .*alarmOnErrors/]],
+  [{ edition: undefined }, [/edition: Add "edition": 2027/, /alarms: .*alarmOnErrors/]],
+  [{ edition: 2027, defaults: {} }, []],
   [{ deployment: { operatorsRoleArn } }, [/alarms: Set deployment.alarmTopic/]],
   [{ deployment: { alarmTopic: "on-call" } }, [/operators: Set/]],
   [{ defaults: {} }, [/redelivery: .* queue:..orders\.$/, /replay: .* queue:..orders\.$/]],

@@ -62,6 +62,17 @@ test("fails if dispatch may not send, and removes the destinations", async () =>
   expect(world.listResources()).toEqual(before);
 });
 
+test("leaves no dead letters after a failure, although the edition keeps NON_PERSISTENT ones", async () => {
+  const world = await startVerifyWorld({ ...linked, edition: 2027 });
+  const restore = world.revoke("spanmq-shop-eu-dispatch", "sqs:SendMessage");
+  const running = world.verify("-b", "us", "--timeout", "25s");
+  await sleep(70_000);
+  restore();
+  expect(listChecks(await running, "failed")).toContain("queue us -> eu");
+  await sleep(deletionMs);
+  expect(world.listResources().join()).not.toMatch(/DLQ|spanmq-verify/);
+});
+
 test.for(["sqs:ReceiveMessage", "sqs:DeleteMessage"])(
   "fails if the role lacks %s",
   async (action) => {

@@ -23,7 +23,11 @@ const cases = networks.flatMap((network) =>
 );
 
 describe.each(cases)("$fixture of $version", ({ version, fixture, input }) => {
-  const { warnings, ...released } = readFixture<Network>(releases[version], fixture);
+  // The suggestion names the latest edition, so its text changes with each new one.
+  const { warnings, editionSuggestion, ...released } = readFixture<Network>(
+    releases[version],
+    fixture,
+  );
 
   test("every key has the same effect", async () => {
     expect(await readEveryKey(currentCheckout, input)).toMatchObject(released);

@@ -1,9 +1,11 @@
 // An edition changes defaults, and nothing else. It is expanded when the file is parsed, so brokers
 // and clients see only the keys. A released edition is frozen: later defaults need a new one.
 
+import type { NetworkInput } from "../define-network.ts";
 import type { Network } from "../network.ts";
 import { type DeploymentSettings, deploymentSchema } from "../schema/deployment.ts";
 import { latestEdition, type NetworkFile } from "../schema/network.ts";
+import { applyEditionPolicy, listPolicyChanges } from "./edition-policy.ts";
 
 type DeploymentDefaults = {
   readonly [Key in keyof DeploymentSettings]: {
@@ -33,39 +35,54 @@ const deploymentDefaults: DeploymentDefaults = {
   systemLogLevel: { value: "warn", effect: "successful invocations are not logged" },
 };
 
-/** Returns the file with its edition's value for each key that it does not set. */
-export function applyEdition(file: NetworkFile): NetworkFile {
+/**
+ * Returns the file with its edition's value for each key that it does not set.
+ *
+ * @param input The file before parsing.
+ */
+export function applyEdition(file: NetworkFile, input: NetworkInput): NetworkFile {
   if (file.edition === undefined) return file;
   const defaults = Object.entries(deploymentDefaults).map(([key, { value }]) => [key, value]);
   return {
-    ...file,
+    ...(file.edition >= 2027 ? applyEditionPolicy(file, input) : file),
     requireFifoHomes: file.requireFifoHomes ?? true,
     // Parsing orders the keys, so a file that lists them deploys exactly the same configuration.
     deployment: deploymentSchema.parse({ ...Object.fromEntries(defaults), ...file.deployment }),
   };
 }
 
-/** Lists the latest edition's `deployment` keys that a deployed broker has no value for. */
+/** Lists the editions' `deployment` keys that a deployed broker has no value for. */
 export function listUnsetEditionKeys(deployment: DeploymentSettings = {}): string[] {
   return Object.keys(deploymentDefaults).filter((key) => !(key in deployment));
 }
 
-/** For a file without an edition, says what the latest one would change. */
-export function suggestEdition(file: NetworkFile): { readonly editionSuggestion?: string } {
-  if (file.edition !== undefined) return {};
+/** For a file without the latest edition, says what that would change. */
+export function suggestEdition(
+  file: NetworkFile,
+  input: NetworkInput,
+): Pick<Network, "editionSuggestion"> {
+  if (file.edition === latestEdition) return {};
+  const changes = [
+    ...(file.edition === undefined ? listFirstEditionChanges(file) : []),
+    ...listPolicyChanges(input),
+  ];
+  if (changes.length === 0) return {};
+  return {
+    editionSuggestion:
+      `set "edition": ${latestEdition} for safer defaults. If the network is ` +
+      "deployed, follow the order in docs/operations/upgrading.md. The edition would set:" +
+      changes.map((change) => `\n  ${change}`).join(""),
+  };
+}
+
+function listFirstEditionChanges(file: NetworkFile): string[] {
   const brokers = Object.values(file.brokers);
   const changes = Object.entries(deploymentDefaults)
     .filter(([key]) => brokers.some((each) => !(key in { ...file.deployment, ...each.deployment })))
     .map(([key, { value, effect }]) => `deployment.${key}: ${JSON.stringify(value)} (${effect})`);
   if (file.requireFifoHomes === undefined)
     changes.unshift("requireFifoHomes: true (a FIFO queue needs a home)");
-  if (changes.length === 0) return {};
-  return {
-    editionSuggestion:
-      `add "edition": ${latestEdition} for safer and cheaper defaults. If the network is ` +
-      "deployed, follow the order in docs/operations/upgrading.md. The edition would set:" +
-      changes.map((change) => `\n  ${change}`).join(""),
-  };
+  return changes;
 }
 
 /**

@@ -103,8 +103,10 @@ export function parseNetwork(
   if (!parsed.success || faults.length > 0)
     return { ok: false, faults: sortByFileOrder(input, faults.map(hideBridgeSecrets)) };
   // The schema has accepted the input, so it has this type.
-  const policies = listPolicyEntries(input as NetworkInput, parsed.data);
-  const network = expandNetwork(applyEdition(parsed.data), policies, account ?? "");
+  const written = input as NetworkInput;
+  const file = applyEdition(parsed.data, written);
+  const policies = listPolicyEntries(written, file);
+  const network = expandNetwork(file, policies, account ?? "");
   const networkFaults = findNetworkFaults(parsed.data, network, policies, distance);
   if (networkFaults.length > 0)
     return { ok: false, faults: sortByFileOrder(input, toWrittenFaults(networkFaults, policies)) };
@@ -115,7 +117,7 @@ export function parseNetwork(
       ...network,
       warnings,
       ...suggestPolicyKeys(policies),
-      ...suggestEdition(parsed.data),
+      ...suggestEdition(parsed.data, written),
       ...suggestBucketOwners(parsed.data, network),
     },
   };

@@ -8,7 +8,7 @@ const commonKeys = {
   processExpired: booleanSchema().default(true).describe("If false, expired messages are dropped."),
   processNonPersistent: booleanSchema()
     .default(false)
-    .describe("Also dead-letter NON_PERSISTENT messages."),
+    .describe("Also dead-letter NON_PERSISTENT messages. Edition 2027 turns it on."),
   expiration: integerSchema("must be a whole number of milliseconds, 0 or more", 0)
     .default(0)
     .describe("A dead letter's time to live in milliseconds; 0 is unlimited."),

@@ -17,8 +17,9 @@ import { redeliveryConcept } from "./redelivery.ts";
 import { booleanSchema, patternSchema } from "./values.ts";
 import { filteredTargetConcept, virtualDestinationConcept } from "./virtual-destination.ts";
 
-export const latestEdition = 2026;
-const editionRule = `must be ${latestEdition}, the only edition that this version knows`;
+export const latestEdition = 2027;
+const editions = [2026, latestEdition];
+const editionRule = `must be ${editions.join(" or ")}, the editions that this version knows`;
 
 export const idRule =
   "must be a name of letters and digits, optionally separated by single '-' or '_'";
@@ -33,8 +34,8 @@ export const networkSchema = z.strictObject(
     // A literal's type would reject a network in a plain constant or an imported JSON file.
     edition: z
       .number(editionRule)
-      .refine((edition) => edition === latestEdition, editionRule)
-      .meta({ enum: [latestEdition] })
+      .refine((edition) => editions.includes(edition), editionRule)
+      .meta({ enum: editions })
       .optional()
       .describe("Selects the safe defaults of that year. A key that the file sets always wins."),
     defaults: defaultsSchema

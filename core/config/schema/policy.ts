@@ -8,7 +8,8 @@ import { booleanSchema, integerSchema } from "./values.ts";
 const millisecondsRule = "must be a whole number of milliseconds, 0 or more";
 
 const replayWhenNoConsumers = booleanSchema().describe(
-  "Let a queue message return to a broker it has visited if the queue has no local consumer.",
+  "Let a queue message return to a broker it has visited if the queue has no local consumer. " +
+    "Edition 2027 turns it on.",
 );
 const replayDelay = integerSchema(millisecondsRule, 0).describe(
   "Milliseconds that a message must wait here before it is replayed.",
@@ -106,7 +107,10 @@ export const policySchema = z.strictObject(
       .describe("Milliseconds that a destination must be unused before removal. Default: 60000."),
     redeliveryPolicy: redeliverySchema
       .exactOptional()
-      .describe("How often and when a failed message is redelivered. Default: without limit."),
+      .describe(
+        "How often and when a failed message is redelivered. " +
+          "Default: five times with edition 2027, otherwise without limit.",
+      ),
     visibilityTimeoutSeconds: integerSchema(
       "must be a whole number of seconds from 1 to 43200",
       1,

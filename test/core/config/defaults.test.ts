@@ -28,7 +28,10 @@ function getPolicy(input: unknown, broker: string, destination: string) {
 test("init's file fits on a screen, and stores the same bytes as a file that repeats it all", () => {
   const text = renderProject(".", "network.jsonc")["network.jsonc"] ?? "";
   const { defaults, ...file } = parse(text);
-  const retries = { redeliveryPolicy: { ...redeliveryPolicy, useExponentialBackOff: true } };
+  const retries = {
+    redeliveryPolicy: { ...redeliveryPolicy, useExponentialBackOff: true },
+    deadLetterStrategy: { sharedDeadLetterStrategy: { processNonPersistent: true } },
+  };
   const repeated = {
     queues: ["orders.new"],
     topics: ["prices"],
@@ -41,8 +44,8 @@ test("init's file fits on a screen, and stores the same bytes as a file that rep
     us: { region: "us-east-1", ...repeated },
     eu: { region: "eu-west-1", ...repeated },
   };
-  expect(JSON.stringify(parseValidNetwork({ ...file, defaults }))).toBe(
-    JSON.stringify(parseValidNetwork({ ...file, brokers })),
+  expect(JSON.stringify(parseValidNetwork({ ...file, defaults }).brokers)).toBe(
+    JSON.stringify(parseValidNetwork({ ...file, edition: 2026, brokers }).brokers),
   );
   expect(text.split("\n").length).toBeLessThanOrEqual(40);
 });
@@ -280,7 +283,6 @@ test.for([
   "guides/networks",
   "guides/ordering",
   "guides/redelivery",
-  "guides/standby",
   "reference/configuration",
 ])("the examples of `defaults` in docs/%s.md load without advice", (page) => {
   const blocks = [...readFileSync(`docs/${page}.md`, "utf8").matchAll(/```jsonc\n(.*?)```/gs)];

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { getEffectivePolicy } from "../../../core/config/effective-policy.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
+import { toDestination } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
 
@@ -19,6 +21,12 @@ const edition2026 = {
   systemLogLevel: "warn",
 };
 const explicitKeys = { requireFifoHomes: true, deployment: edition2026 };
+const policy2027 = {
+  replayWhenNoConsumers: true,
+  redeliveryPolicy: { maximumRedeliveries: 5, useExponentialBackOff: true },
+  deadLetterStrategy: { sharedDeadLetterStrategy: { processNonPersistent: true } },
+};
+const explicitKeys2027 = { ...explicitKeys, defaults: { policy: policy2027 } };
 
 function configOf(rest: object, us: object = {}, broker = "us") {
   return getBrokerConfig(parseValidNetwork(aNetwork(us, rest)), brokerId(broker));
@@ -27,6 +35,83 @@ function configOf(rest: object, us: object = {}, broker = "us") {
 test.for([2026, "2026"])("edition %j deploys exactly what its keys deploy", (edition) => {
   expect(configOf({ edition }).deployment).toEqual(edition2026);
   expect(JSON.stringify(configOf({ edition }))).toBe(JSON.stringify(configOf(explicitKeys)));
+});
+
+// Released clients, gateways and commands can therefore read a broker that has this edition.
+test.for([2027, "2027"])("edition %j deploys exactly what its keys deploy", (edition) => {
+  const us = { destinationPolicies: [{ destination: "queue://orders.>", rateLimit: 5 }] };
+  expect(JSON.stringify(configOf({ edition }, us))).toBe(
+    JSON.stringify(configOf(explicitKeys2027, us)),
+  );
+});
+
+function policyOf(rest: object, us: object = {}, destination = "queue://orders") {
+  return getEffectivePolicy(configOf({ edition: 2027, ...rest }, us), toDestination(destination))
+    .policy;
+}
+
+/** The three places where a file can set a policy key. */
+const places: Record<string, (keys: object, edition?: number) => ReturnType<typeof policyOf>> = {
+  "defaults.policy": (policy, edition = 2027) => policyOf({ edition, defaults: { policy } }),
+  "defaults.destinationPolicies": (keys, edition = 2027) =>
+    policyOf({ edition, defaults: { destinationPolicies: [{ destination: "orders", ...keys }] } }),
+  "a broker's policy": (keys, edition = 2027) =>
+    policyOf({ edition }, { destinationPolicies: [{ destination: "queue://>", ...keys }] }),
+};
+
+describe.for(Object.entries(places))("in %s", ([, resolve]) => {
+  const edition = {
+    ...policy2027,
+    deadLetterStrategy: { strategy: "shared", processNonPersistent: true },
+  };
+
+  test.for<[object, object]>([
+    [{ rateLimit: 5 }, { rateLimit: 5 }],
+    [{ replayWhenNoConsumers: false }, { replayWhenNoConsumers: false }],
+    [
+      { conditionalNetworkBridgeFilterFactory: { replayWhenNoConsumers: false } },
+      { replayWhenNoConsumers: false },
+    ],
+    [{ conditionalNetworkBridgeFilterFactory: { replayDelay: 9 } }, { replayDelay: 9 }],
+    [
+      { redeliveryPolicy: { maximumRedeliveries: -1 } },
+      { redeliveryPolicy: { maximumRedeliveries: -1, useExponentialBackOff: false } },
+    ],
+    [
+      { deadLetterStrategy: { discarding: {} } },
+      { deadLetterStrategy: { strategy: "discarding" } },
+    ],
+  ])("%j wins over edition 2027, which keeps its other keys", ([keys, expected]) => {
+    expect(resolve(keys)).toMatchObject({ ...edition, ...expected });
+  });
+
+  test.for(["sharedDeadLetterStrategy", "individualDeadLetterStrategy"])(
+    "%s gets processNonPersistent from edition 2027 unless it sets that key",
+    (name) => {
+      const resolveStrategy = (keys: object, year?: number) =>
+        resolve({ deadLetterStrategy: { [name]: { expiration: 7, ...keys } } }, year)
+          .deadLetterStrategy;
+      const dropping = resolveStrategy({}, 2026) as object;
+      expect(dropping).toMatchObject({ expiration: 7, processNonPersistent: false });
+      expect(resolveStrategy({})).toEqual({ ...dropping, processNonPersistent: true });
+      expect(resolveStrategy({ processNonPersistent: false })).toEqual(dropping);
+    },
+  );
+});
+
+test.for([
+  ["queue://*", "queue://a"],
+  ["queue://*.b", "queue://a.b"],
+  ["queue://a.>", "queue://a"],
+  ["queue://*.>", "queue://a.b"],
+  ["queue://a,b", "queue://b"],
+  ["topic://a,b.>", "topic://b"],
+])("the policy for %s still applies to %s with edition 2027", ([filter, destination]) => {
+  const us = { destinationPolicies: [{ destination: filter, rateLimit: 5 }] };
+  expect(policyOf({}, us, destination)).toMatchObject({
+    rateLimit: 5,
+    redeliveryPolicy: policy2027.redeliveryPolicy,
+  });
 });
 
 test("docs/reference/configuration.md lists exactly the edition's deployment keys", () => {
@@ -58,8 +143,10 @@ test("the edition requires FIFO homes, unless the file says otherwise", () => {
   expect(listFaults(aNetwork(us, { edition: 2026, requireFifoHomes: false }))).toEqual([]);
 });
 
-test.for([2025, 2027, "latest", true, null])("refuses the edition %j", (edition) => {
-  expect(listFaults(aNetwork({}, { edition }))).toEqual([expect.stringContaining("must be 2026")]);
+test.for([2025, 2028, "latest", true, null])("refuses the edition %j", (edition) => {
+  expect(listFaults(aNetwork({}, { edition }))).toEqual([
+    expect.stringContaining("must be 2026 or 2027"),
+  ]);
 });
 
 function listSuggestedKeys(rest: object, us: object = {}) {
@@ -67,8 +154,10 @@ function listSuggestedKeys(rest: object, us: object = {}) {
   return editionSuggestion?.match(/(?<=\n {2}(deployment\.)?)\w+(?=:)/g)?.sort();
 }
 
+const policyKeys = ["processNonPersistent", "redeliveryPolicy", "replayWhenNoConsumers"];
+
 test("suggests the edition with the keys that it would change", () => {
-  const all = ["requireFifoHomes", ...Object.keys(edition2026)].sort();
+  const all = ["requireFifoHomes", ...Object.keys(edition2026), ...policyKeys].sort();
   expect(listSuggestedKeys({})).toEqual(all);
   expect(listSuggestedKeys({}, { deployment: { logLevel: "info" } })).toEqual(all);
   expect(listSuggestedKeys({ requireFifoHomes: false, deployment: { logLevel: "info" } })).toEqual(
@@ -76,9 +165,22 @@ test("suggests the edition with the keys that it would change", () => {
   );
 });
 
-test.for([{ edition: 2026 }, explicitKeys])("suggests no edition that changes nothing", (rest) => {
-  expect(listSuggestedKeys(rest)).toBeUndefined();
+test("suggests only the policy keys for edition 2026", () => {
+  const { deadLetterStrategy, ...writtenByInit } = policy2027;
+  const suggest = (policy: object, us?: object) =>
+    listSuggestedKeys({ edition: 2026, defaults: { policy } }, us);
+  const own = { destination: "orders", deadLetterStrategy: { individualDeadLetterStrategy: {} } };
+  expect(suggest({})).toEqual(policyKeys);
+  expect(suggest(writtenByInit)).toEqual(["processNonPersistent"]);
+  expect(suggest(policy2027, { destinationPolicies: [own] })).toEqual(["processNonPersistent"]);
 });
+
+test.for([{ edition: 2027 }, explicitKeys2027])(
+  "suggests no edition that changes nothing",
+  (rest) => {
+    expect(listSuggestedKeys(rest)).toBeUndefined();
+  },
+);
 
 test.for([
   { rest: { edition: 2026 }, own: {}, count: 1 },

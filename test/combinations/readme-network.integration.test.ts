@@ -1,0 +1,64 @@
+// Users copy the README's network, so it must be safe without any further key.
+import { readFileSync } from "node:fs";
+import { parse } from "jsonc-parser";
+import { expect, onTestFinished, test } from "vitest";
+import { connectAdmin } from "../../admin/index.ts";
+import { connect } from "../../client/index.ts";
+import { startRunningAccount } from "../support/virtual-aws/running-account.ts";
+import { sleep } from "../support/virtual-aws/running-clock.ts";
+import { prepareNetwork } from "./enforced-account.ts";
+import { regions } from "./network.ts";
+
+const minute = 60_000;
+const orders = "queue://orders.new";
+const file = parse(/```jsonc\n(.*?)```/s.exec(readFileSync("README.md", "utf8"))?.[1] ?? "");
+const { stacks } = prepareNetwork(file);
+
+async function start() {
+  const aws = startRunningAccount({}, undefined, { instantReads: true });
+  for (const stack of stacks) await aws.deploy(stack);
+  await sleep(70_000);
+  const locate = (broker: "us" | "eu") => ({
+    network: file.network,
+    broker,
+    region: regions[broker],
+    env: aws.environmentFor(regions[broker]),
+  });
+  const us = await connect({ ...locate("us"), onProblem() {} });
+  const eu = await connect({ ...locate("eu"), onProblem() {} });
+  onTestFinished(us.close);
+  onTestFinished(eu.close);
+  const listDeadLetters = async (broker: "us" | "eu") =>
+    (await connectAdmin(locate(broker))).listDeadLetters({ broker });
+  return { us, eu, listDeadLetters };
+}
+
+test("an order follows its consumer back to the region that sent it", async () => {
+  const { us, eu } = await start();
+  const seenAt: string[] = [];
+  await eu.consume(orders, () => {
+    seenAt.push("eu");
+    return { later: 20_000 };
+  });
+  await eu.ready();
+  await us.send(orders, "order 1");
+  await sleep(10_000);
+  await eu.close();
+  await us.consume(orders, () => void seenAt.push("us"));
+  await sleep(3 * minute);
+  expect(seenAt).toEqual(["eu", "us"]);
+});
+
+test("a poison message becomes a dead letter after six deliveries, even if it is NON_PERSISTENT", async () => {
+  const { us, eu, listDeadLetters } = await start();
+  const deliveries: Record<string, number> = {};
+  await eu.consume(orders, ({ deliveryMode }) => {
+    deliveries[deliveryMode] = (deliveries[deliveryMode] ?? 0) + 1;
+    throw new Error("poison");
+  });
+  await us.send(orders, "order 1");
+  await us.send(orders, "order 2", { deliveryMode: "NON_PERSISTENT" });
+  await sleep(15 * minute);
+  expect(deliveries).toEqual({ PERSISTENT: 6, NON_PERSISTENT: 6 });
+  expect(await listDeadLetters("eu")).toMatchObject(Array(2).fill({ reason: "redelivery-limit" }));
+});
