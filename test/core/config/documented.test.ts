@@ -22,11 +22,11 @@ import { parseValidNetwork } from "./parse.ts";
 
 const chapters = (await readFile("docs/reference/configuration.md", "utf8")).split(/^## /m);
 
-/** Returns the keys and defaults in a section's tables. */
+/** Returns the keys in a section's tables, and their defaults without an edition. */
 function readDocumentedKeys(title: string): Record<string, string> {
-  const rows = (chapters.find((chapter) => chapter.startsWith(`${title}\n`)) ?? "").matchAll(
-    /^\| `(\S+)` \| ?`?(.*?)`? ?\|/gm,
-  );
+  const rows = (chapters.find((chapter) => chapter.startsWith(`${title}\n`)) ?? "")
+    .replace(/[^|]+ with (an edition|edition \d+), otherwise( none)?/g, "")
+    .matchAll(/^\| `(\S+)` \| ?`?(.*?)`? ?\|/gm);
   return Object.fromEntries([...rows].map(([, key = "", standard = ""]) => [key, standard]));
 }
 
