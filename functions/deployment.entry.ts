@@ -22,6 +22,8 @@ import { createS3Cleanup } from "../aws/s3/objects.ts";
 import { createExistingTopics } from "../aws/sns/existing-topics.ts";
 import { countQueueMessages, createQueueDepths } from "../aws/sqs/depths.ts";
 import { createEventSender } from "../aws/sqs/events.ts";
+import { readQueueTag } from "../aws/sqs/health.ts";
+import { overrideTag } from "../core/broker/lifecycle/override.ts";
 import { getBridgeRoleName } from "../core/destination/physical-name.ts";
 import { readDepthLagMs, readEnvironment } from "./environment/broker.ts";
 import { createDeploymentHandler, type DeploymentPorts } from "./handlers/deployment.ts";
@@ -61,6 +63,7 @@ export async function create(env: Environment) {
       const queue = parseQueueArn(queueArn);
       return countQueueMessages(getSqs(queue.region), queue.url);
     },
+    readOverride: () => readQueueTag(sqs, own.queueUrl(own.controlQueue), overrideTag),
     openBucket: (name) => createS3Cleanup(setup, { ...own.location, name }),
     protection: createDeletionProtection(dynamo, [own.stateTable, own.auditTable]),
     // A bridge's function has the same name as its role.

@@ -34,7 +34,16 @@ export async function removeFaultNote(sqs: SQSClient, url: string): Promise<void
 }
 
 export async function readFaultNote(sqs: SQSClient, url: string): Promise<FaultNote | undefined> {
-  const { Tags = {} } = await sqs.send(new ListQueueTagsCommand({ QueueUrl: url }));
-  const [, writtenAt, text] = /^(\d+) (.+)$/.exec(Tags[faultNoteTag] ?? "") ?? [];
+  const note = await readQueueTag(sqs, url, faultNoteTag);
+  const [, writtenAt, text] = /^(\d+) (.+)$/.exec(note ?? "") ?? [];
   return text === undefined ? undefined : { writtenAt: Number(writtenAt), text };
+}
+
+export async function readQueueTag(
+  sqs: SQSClient,
+  url: string,
+  key: string,
+): Promise<string | undefined> {
+  const { Tags = {} } = await sqs.send(new ListQueueTagsCommand({ QueueUrl: url }));
+  return Tags[key];
 }

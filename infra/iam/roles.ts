@@ -204,7 +204,8 @@ export function getDeploymentPermissions(topology: Topology): readonly Permissio
       actions: ["sqs:GetQueueAttributes"],
       resources: [getAllQueuesArnPattern(local), ...listHomeGuardArns(topology)],
     },
-    { actions: ["sqs:ListQueueTags"], resources: queues },
+    // A tag of the control queue can override a refusal.
+    { actions: ["sqs:ListQueueTags"], resources: [...queues, local.queueArn(local.controlQueue)] },
     { actions: ["sns:ListTagsForResource"], resources: [getTopicArnPattern(local)] },
     {
       actions: ["sqs:DeleteQueue"],

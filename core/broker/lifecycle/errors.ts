@@ -4,6 +4,7 @@ import type { UpdateBlockers } from "./teardown.ts";
 
 /** CloudFormation shows only a few thousand characters of a failure reason. */
 const maxListed = 20;
+const maxBlockersLength = 1_500;
 
 /**
  * Builds the error message for a stack deletion that would lose messages. CloudFormation cannot
@@ -26,9 +27,11 @@ export function describeBlockedUpdate(
   const blockers = running.slice(0, maxListed).map(({ link, why }) => `link ${link} ${why}`);
   if (queues.length > 0) blockers.push(formatQueues(queues));
   if (blockers.length === 0) return undefined;
+  const text = blockers.join("; ");
+  const listed = text.length > maxBlockersLength ? `${text.slice(0, maxBlockersLength)}..` : text;
   return (
     `this deployment of broker ${broker} would delete resources that are not drained, ` +
-    `so it is rolled back: ${blockers.join("; ")}. ` +
+    `so it is rolled back: ${listed}. ` +
     "Remove a connector or a declared destination in two deployments: " +
     'give it "removed": true (a connector on both of its brokers), ' +
     "wait until its messages are consumed, moved or purged and its link has stopped " +
@@ -37,6 +40,8 @@ export function describeBlockedUpdate(
     'Remove a JMS bridge in the same way: give it "removed": true, ' +
     "wait until its own queues are empty, then delete it from the configuration. " +
     'Before you remove "entry", stop the sources of that entry queue. ' +
+    'Without a deployment, you can stop a link with "spanmq link stop", which its receiver ' +
+    "learns within a minute. Consume, move or purge the messages of the listed queues. " +
     'To delete these resources with their messages, set "removalPolicy": "destroy".'
   );
 }

@@ -6,8 +6,8 @@ import type { StateStore } from "../../model/state-store.ts";
 import { helloRows, linkRows } from "../state/rows.ts";
 
 /**
- * Returns an error message if an update marks one of this broker's links `removed` before the links
- * that replace it have started. A removed link drops its durable demand at once, and a new link has
+ * Returns an error message if an update removes one of this broker's links before the links that
+ * replace it have started. A removed link drops its durable demand at once, and a new link has
  * none until both ends are deployed. Durable subscribers would miss what is published in between.
  */
 export async function findReplacementRejection(
@@ -17,25 +17,29 @@ export async function findReplacementRejection(
 ): Promise<string | undefined> {
   const { broker, connectors } = after;
   const deployed = new Set(before.connectors.flatMap(({ link, removed }) => (removed ? [] : link)));
-  const marked = connectors.filter(
-    ({ link, from, to, removed }) => removed && deployed.has(link) && [from, to].includes(broker),
+  const kept = new Set(connectors.flatMap(({ link, removed }) => (removed ? [] : link)));
+  const leaving = before.connectors.filter(
+    ({ link, from, to }) => deployed.has(link) && !kept.has(link) && [from, to].includes(broker),
   );
-  if (marked.length === 0 || after.removalPolicy === "destroy") return undefined;
+  if (leaving.length === 0 || after.removalPolicy === "destroy") return undefined;
 
   const records = new Map((await linkRows(stateStore).list()).map(({ id, value }) => [id, value]));
   const heard = new Set((await helloRows(stateStore).list()).map(({ id }) => id));
   // Only its sender knows whether a link has started. Other brokers know whether it is new.
-  const isPending = ({ link, from }: NetworkConnector): boolean =>
-    !deployed.has(link) || (from === broker && !hasStarted(records.get(link)));
+  const isNew = ({ link }: NetworkConnector): boolean => !deployed.has(link);
+  const isPending = (each: NetworkConnector): boolean =>
+    isNew(each) || (each.from === broker && !hasStarted(records.get(each.link)));
   const mayHaveRun = ({ link, from }: NetworkConnector): boolean =>
     from === broker ? records.get(link)?.ranSince !== undefined : heard.has(link);
 
-  for (const old of marked.filter(mayHaveRun)) {
-    const pending = listAlternativeLinks(old, connectors).find(isPending);
+  for (const old of leaving.filter(mayHaveRun)) {
+    // A rollback deletes the link that it added, and an unused spare link must not prevent that.
+    const isMarked = connectors.some(({ link }) => link === old.link);
+    const pending = listAlternativeLinks(old, connectors).find(isMarked ? isPending : isNew);
     if (!pending) continue;
     return (
-      `broker ${broker} keeps running as before, because this deployment marks link ` +
-      `${formatLinkName(old, connectors)} as removed, and link ` +
+      `broker ${broker} keeps running as before, because this deployment removes link ` +
+      `${formatLinkName(old, connectors)}, and link ` +
       `${formatLinkName(pending, connectors)}, which would take over its messages, has not ` +
       "started. Durable subscribers would miss messages. Keep the old link without " +
       '"removed", deploy all brokers with the new link, and wait until "spanmq status" shows ' +

@@ -1,4 +1,5 @@
 import type { BrokerConfig, NetworkConnector } from "../../config/broker-config.ts";
+import { listOutgoingConnectors } from "../../config/outgoing-connectors.ts";
 import type { LinkId } from "../../ids.ts";
 import { hasPeerShutDown, type LinkRecord } from "../../link/link.ts";
 import type { LinkRemainder } from "../../link/removal.ts";
@@ -39,8 +40,29 @@ export async function findRunningLinks(
 }
 
 /**
- * The sending end may be deleted once the receiver has confirmed the stop or is unreachable. After
- * the deletion, nothing could notify the receiver.
+ * Lists the outgoing links that a deployment deletes after a stop command. Unlike a link that is
+ * marked `removed`, such a link still keeps messages in its undelivered queues.
+ */
+export async function listDeletedStoppedLinks(
+  stateStore: StateStore,
+  before: BrokerConfig,
+  after: BrokerConfig,
+): Promise<NetworkConnector[]> {
+  const stopped: NetworkConnector[] = [];
+  for (const connector of listOutgoingConnectors(before)) {
+    if (after.connectors.some(({ link }) => link === connector.link)) continue;
+    const record = (await linkRows(stateStore).read(connector.link))?.value;
+    if (!connector.removed && record?.commanded?.run === "stop") stopped.push(connector);
+  }
+  return stopped;
+}
+
+/**
+ * The sending end of a `removed` link may be deleted once the receiver has confirmed the stop or is
+ * unreachable. After the deletion, nothing could notify the receiver.
+ *
+ * A rollback cannot mark a link `removed`, so a stop command also counts. It needs no confirmation,
+ * because the rollback may already have taken the permission to send probes.
  */
 function findSenderBlocker(
   { removed = false }: NetworkConnector,
@@ -48,7 +70,8 @@ function findSenderBlocker(
 ): string | undefined {
   // A peer that has never replied (`answeredAt` is 0) or is being destroyed needs no notice.
   if (!record || record.answeredAt === 0 || hasPeerShutDown(record)) return undefined;
-  const { removal, answeredAt, state } = record;
+  const { removal, answeredAt, state, commanded } = record;
+  if (!removed && commanded?.run === "stop") return undefined;
   // `removed` is the configuration flag. `removal` is the progress that control has recorded since.
   if (!removal) return removed ? "is draining" : "runs";
   if (removal.state === "draining") return `is draining: ${describeRemainder(removal.left)}`;
@@ -65,7 +88,8 @@ function findReceiverBlocker(
   { from }: NetworkConnector,
   hello: Hello | undefined,
 ): string | undefined {
-  return !hello || hello.stopped ? undefined : `hasn't stopped at ${from}, which sends`;
+  if (!hello || hello.stopped || hello.stoppedByCommand) return undefined;
+  return `hasn't stopped at ${from}, which sends`;
 }
 
 function describeRemainder({ undelivered, subscriptions }: LinkRemainder): string {

@@ -2,6 +2,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { getDirectSendLagMs, sharesAccount } from "../../config/direct.ts";
 import { getEntryQueueName, listEntryQueues } from "../../config/entry-queues.ts";
 import { listFeedLanes } from "../../config/feeds.ts";
+import { listLinkLanes } from "../../config/fifo-lanes.ts";
 import { bodyLifetimeDays, getBodyBucket, hasLargeMessages } from "../../config/large-messages.ts";
 import {
   awsDepthLagMs,
@@ -29,16 +30,17 @@ import { demandAckRows, demandRows, destinationRows, readBrokerRecord } from "..
 import { ignoreMissingBucket } from "./empty-bucket.ts";
 import { describeBlockedUpdate } from "./errors.ts";
 import { findHomeRejection, type HomeGuardPorts } from "./home-guard.ts";
+import { describeOverride, isOverridden, type OverridePorts } from "./override.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
 import { findReplacementRejection } from "./replacement-guard.ts";
-import type { RunningLink } from "./running-links.ts";
+import { listDeletedStoppedLinks, type RunningLink } from "./running-links.ts";
 import { findStandbyRejection, listProtected } from "./standby-guard.ts";
 import { findUpdateBlockers, type UpdateBlockers } from "./teardown.ts";
 
 /** SQS keeps a dead letter for up to 14 days. */
 const removedEntryRetentionMs = 15 * 24 * 3_600_000;
 
-export interface UpdatePorts extends CountPorts, HomeGuardPorts, BodyGuardPorts, DirectRoutePorts {
+export interface UpdatePorts extends CountPorts, HomeGuardPorts, BodyGuardPorts, DirectRoutePorts, OverridePorts {
   readonly stateStore: StateStore;
   readonly events: EventSender;
   readonly key: SigningKey;
@@ -64,31 +66,13 @@ export async function updateBroker(
 ): Promise<string | undefined> {
   const record = await readBrokerRecord(ports.stateStore);
   const before = record?.config;
-  // A topic cannot move back to the shared feed without a gap, or without losing its order.
-  if (before && losesTopicFeeds(before, config))
-    return (
-      `the stack of broker ${config.broker} has no room left for the feed queues of its FIFO ` +
-      "topics: declare fewer destinations, or move some to a second broker"
-    );
-  if (before?.primaries && config.removalPolicy !== "destroy") {
-    const refusal = await findStandbyRejection(ports, config, addresses);
-    if (refusal !== undefined) return refusal;
+  const isChecked = record !== undefined && !(await isOverridden(ports, record, config));
+  if (isChecked) {
+    const rejection = await findRejection(ports, record, config, addresses);
+    if (rejection !== undefined)
+      return `${rejection} ${describeOverride(ports, record, config, addresses)}`;
   }
-  const bodyRejection = before && (await findBodyRejection(ports, before, config));
-  if (bodyRejection !== undefined) return bodyRejection;
-  const linkRejection =
-    before && (await findReplacementRejection(ports.stateStore, before, config));
-  if (linkRejection !== undefined) return linkRejection;
-  const rejection =
-    before &&
-    describeBlockedUpdate(
-      config.broker,
-      await findUpdateBlockers(ports, before, config, addresses),
-    );
-  if (rejection !== undefined) return rejection;
-  const homeRejection = record && (await findHomeRejection(ports, record, config));
-  if (homeRejection !== undefined) return homeRejection;
-  const replaced = before ? await listUsedReplacedQueues(ports, before, config, addresses) : [];
+  const abandoned = before ? await listAbandonedQueues(ports, before, config, addresses) : [];
   try {
     await storeConfiguration(ports, config, addresses, await ports.key.ensure(), ports.clock());
   } catch (error) {
@@ -96,10 +80,36 @@ export async function updateBroker(
     if (!before) await ports.key.remove();
     throw error;
   }
-  if (!before || config.removalPolicy === "destroy") return undefined;
+  if (!isChecked || config.removalPolicy === "destroy") return undefined;
   return describeBlockedUpdate(
     config.broker,
-    await findLateSends(ports, before, config, replaced, addresses),
+    await findLateSends(ports, record.config, config, abandoned, addresses),
+  );
+}
+
+/** Runs the checks that precede an update, and returns the first refusal. */
+async function findRejection(
+  ports: UpdatePorts,
+  record: BrokerRecord,
+  after: BrokerConfig,
+  addresses: Addresses,
+): Promise<string | undefined> {
+  const { config: before } = record;
+  // A topic cannot move back to the shared feed without a gap, or without losing its order.
+  if (losesTopicFeeds(before, after))
+    return (
+      `the stack of broker ${after.broker} has no room left for the feed queues of its FIFO ` +
+      "topics: declare fewer destinations, or move some to a second broker."
+    );
+  if (before.primaries && after.removalPolicy !== "destroy") {
+    const refusal = await findStandbyRejection(ports, after, addresses);
+    if (refusal !== undefined) return refusal;
+  }
+  return (
+    (await findBodyRejection(ports, before, after)) ??
+    describeBlockedUpdate(after.broker, await findUpdateBlockers(ports, before, after, addresses)) ??
+    (await findReplacementRejection(ports.stateStore, before, after)) ??
+    (await findHomeRejection(ports, record, after))
   );
 }
 
@@ -108,7 +118,7 @@ async function findLateSends(
   ports: UpdatePorts,
   before: BrokerConfig,
   after: BrokerConfig,
-  replaced: readonly string[],
+  abandoned: readonly string[],
   addresses: Addresses,
 ): Promise<UpdateBlockers> {
   const kept = listOwnedQueues(after);
@@ -116,7 +126,7 @@ async function findLateSends(
   // Dispatch keeps an entry queue empty until now, even if a source still sends to it.
   const keptEntries = listEntryQueues(after, addresses);
   const entries = listEntryQueues(before, addresses).filter((name) => !keptEntries.includes(name));
-  const unread = new Set([...deleted.map(addresses.queue), ...replaced, ...entries]);
+  const unread = new Set([...deleted.map(addresses.queue), ...abandoned, ...entries]);
   if (unread.size === 0) return { running: [], left: [] };
   // Wait for cached routing tables to expire, and for the last invocation that used them to end.
   await ports.sleep(ports.handlerTimeoutMs + viewPropagationMs);
@@ -126,6 +136,20 @@ async function findLateSends(
   // Wait for clients' routes to expire, and for SQS's approximate counts to catch up.
   await ports.sleep(getDirectSendLagMs(before) + ports.depthLag);
   return { running, left: await findNonEmptyQueues(ports, [...unread]) };
+}
+
+/** Lists the undeclared queues that dispatch may fill until the update, and nothing reads after it. */
+async function listAbandonedQueues(
+  ports: UpdatePorts,
+  before: BrokerConfig,
+  after: BrokerConfig,
+  addresses: Addresses,
+): Promise<string[]> {
+  const stopped = await listDeletedStoppedLinks(ports.stateStore, before, after);
+  const undelivered = stopped.flatMap((connector) =>
+    listLinkLanes(connector).map((fifo) => addresses.undeliveredQueue(connector.name, fifo)),
+  );
+  return [...undelivered, ...(await listUsedReplacedQueues(ports, before, after, addresses))];
 }
 
 /** Leaves out the names that the broker has never had a queue for, so that they cause no wait. */

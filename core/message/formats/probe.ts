@@ -19,6 +19,7 @@ export const helloSchema = onFirstUse(
       keys: z.array(z.object({ kid: z.string(), key: z.string() })),
       counter: z.int(),
       stopped: z.literal(true).optional(),
+      stoppedByCommand: z.literal(true).optional(),
       plainQueues: z.array(z.string()).optional(),
     }) satisfies z.ZodType<Hello>,
 );

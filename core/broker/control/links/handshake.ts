@@ -88,6 +88,8 @@ export async function probeLink(
     keys,
     counter: now,
     ...(record.removal?.state === "stopped" && { stopped: true }),
+    // A link that is being removed sends its parked messages, whatever the last command was.
+    ...(record.commanded?.run === "stop" && !connector.removed && { stoppedByCommand: true }),
     ...(plainQueues.length > 0 && { plainQueues }),
   });
   return {
