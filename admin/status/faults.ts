@@ -1,10 +1,12 @@
 import { readFaultNote } from "../../aws/sqs/health.ts";
 import { parseTargetKey } from "../../core/broker/backlog/queues.ts";
 import { getFaultStart, isLasting, tickOverdueMs } from "../../core/broker/health/faults.ts";
+import { listIncompleteChecks } from "../../core/broker/health/subscriptions.ts";
+import { listBridgeSubscriptions } from "../../core/config/watched-subscriptions.ts";
 import { faultRows, leaseRows } from "../../core/broker/state/rows.ts";
 import type { FaultRecord } from "../../core/model/records.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
-import type { BrokerFault } from "../types/status.ts";
+import type { BrokerFault, Problem } from "../types/status.ts";
 
 type Fault = Omit<BrokerFault, "broker">;
 
@@ -33,6 +35,22 @@ export async function readLastingFaults(
 ): Promise<readonly FaultRecord[]> {
   const rows = await faultRows(stateStore).list();
   return rows.map(({ value }) => value).filter((fault) => isLasting(fault, now));
+}
+
+/** Returns a notice for each bridge whose source topic the broker may not list. */
+export async function readIncompleteChecks(
+  { stateStore, config, addresses }: AdminBroker,
+  now: number,
+): Promise<Problem[]> {
+  const watched = listBridgeSubscriptions(config, addresses.own);
+  const checks = await listIncompleteChecks(stateStore, watched, now);
+  return checks.map(({ what, resource, error }) => ({
+    kind: "bridge",
+    broker: config.broker,
+    severity: "warning",
+    message: `Broker ${config.broker} ${what} (${resource}). ${error}`,
+    command: ["bridge", "list"],
+  }));
 }
 
 function toFault(broker: AdminBroker, record: FaultRecord): Fault {

@@ -32,7 +32,7 @@ import type {
   StatusOptions,
 } from "../types/status.ts";
 import { findRoutingBacklogs, isCatchingUp, readInputQueues } from "./catching-up.ts";
-import { readFaults } from "./faults.ts";
+import { readFaults, readIncompleteChecks } from "./faults.ts";
 import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
 import { type BrokerReport, findProblems } from "./problems.ts";
 import { findStalls } from "./stalls.ts";
@@ -70,12 +70,13 @@ export async function readStatus(
         readInputQueues(broker),
       ]);
       const { queues, status } = contents;
-      const [standby, catchingUp] = await Promise.all([
+      const [standby, catchingUp, incompleteChecks] = await Promise.all([
         readStandbyReport(broker, { queues, unrouted: status.unrouted }),
         isCatchingUp(broker, inputs, bridges, Date.now(), queues),
+        readIncompleteChecks(broker, Date.now()),
       ]);
       const retriedCalls = (broker.retries?.count ?? 0) - earlierRetries;
-      const notices = findRoutingBacklogs(broker.config, inputs);
+      const notices = [...findRoutingBacklogs(broker.config, inputs), ...incompleteChecks];
       const report = { ...contents, links, bridges, faults, standby, homes, notices, retriedCalls };
       return [catchingUp ? { ...report, status: { ...status, catchingUp } } : report];
     },

@@ -60,8 +60,8 @@ export interface NetworkStatus {
   readonly healthy: boolean;
   readonly problems: readonly Problem[];
   /**
-   * Warnings that usually pass by themselves, such as a backlog that delays routing, or one
-   * slow handler. They do not fail `spanmq status --strict`. Absent if there are none.
+   * Warnings that need no action at once, such as a backlog that delays routing, one slow
+   * handler, or an incomplete check. They do not fail `spanmq status --strict`. Absent if there are none.
    */
   readonly notices?: readonly Problem[];
   readonly brokers: readonly BrokerStatus[];

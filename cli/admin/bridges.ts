@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import type { BridgeControl, BridgeInfo, BridgeStatus } from "../../admin/index.ts";
+import type { BridgeFault } from "../../core/jms-bridge/management/commands.ts";
 import { addConnectionOptions, openAdmin } from "../network/connection.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
 import { escapeLine, pluralize, print, printStatus, toJson } from "../terminal/output.ts";
@@ -78,10 +79,14 @@ async function runAction(action: Action, name: string, flags: BridgeFlags): Prom
     printStatus(`The bridge is still paused. Run "spanmq bridge resume ${bridge}".`);
   if (action === "resume" && (status.state === "stopped" || status.state === "failed"))
     printStatus(`The bridge is not started. Run "spanmq bridge start ${bridge}".`);
-  const faults = (status.faults ?? []).map(
-    ({ what, resource, error }) => `The function ${what} (${resource}): ${error}`,
-  );
-  if (action === "status" && faults.length > 0) throw new CliError(faults.join("\n"));
+  if (action !== "status") return;
+  const { notices = [], faults = [] } = status;
+  for (const notice of notices) printStatus(describeFault(notice));
+  if (faults.length > 0) throw new CliError(faults.map(describeFault).join("\n"));
+}
+
+function describeFault({ what, resource, error }: BridgeFault): string {
+  return `The function ${what} (${resource}): ${error}`;
 }
 
 /** Prints the bridges of the brokers that respond, and then fails if any did not. */

@@ -13,6 +13,9 @@ const sendAndReceiveActions = [
   "sqs:GetQueueAttributes",
 ];
 
+/** What shows that a bridge's source topic still has its subscription. */
+const watchActions = ["sns:ListSubscriptionsByTopic"];
+
 /** What each of a broker's functions does with an existing queue or topic. */
 export const existingResourceActions = {
   dispatch: { queue: sendAndReceiveActions, topic: ["sns:Publish"] },
@@ -54,9 +57,7 @@ export function listOwnerStatements(
   return network.brokers.flatMap((broker) => {
     const accessByResource = [
       ...(broker.existing ?? []).flatMap((each) => listAccessByResource(network, broker, each)),
-      ...listSubscribedTopics(network, broker).map(
-        (topic): ResourceAccess => [topic, [getSubscriberAccess(broker)]],
-      ),
+      ...listSubscriberAccess(network, broker),
     ];
     return accessByResource.flatMap(([resource, access]) => {
       const needed = access.filter(
@@ -68,13 +69,19 @@ export function listOwnerStatements(
   });
 }
 
-/** Returns the statement that a stack needs to subscribe to a topic, if another account owns it. */
-export function findSubscriberStatement(
+/** Lists the statements that a `JmsBridge` construct needs on a source topic in another account. */
+export function listSourceTopicStatements(
   stack: StackLocation,
   topicArn: string,
-): OwnerStatement["statement"] | undefined {
-  const access = getSubscriberAccess(stack);
-  return isCrossAccount(access.roleArn, topicArn) ? buildStatement(topicArn, [access]) : undefined;
+): OwnerStatement["statement"][] {
+  const subscriber = getSubscriberAccess(stack);
+  if (!isCrossAccount(subscriber.roleArn, topicArn)) return [];
+  // CloudFormation has yet to choose the name of the bridge's role.
+  const watcher = { roleArn: buildArn("iam", stack, "role/*"), actions: watchActions };
+  return [
+    buildStatement(topicArn, [subscriber]),
+    { ...buildStatement(topicArn, [watcher]), Sid: `AllowListing${stack.account}` },
+  ];
 }
 
 export function describeOwnerStatement({ broker, resource, statement }: OwnerStatement): string {
@@ -102,14 +109,24 @@ function listAccessByResource(
 }
 
 /** Every existing topic counts, because CDK code can add a Lambda consumer to it. */
-function listSubscribedTopics({ jmsBridges }: Network, broker: BrokerDefinition): string[] {
+function listSubscriberAccess(
+  { network, jmsBridges }: Network,
+  broker: BrokerDefinition,
+): ResourceAccess[] {
   const existing = (broker.existing ?? [])
     .filter(({ destination }) => toDestination(destination).kind === "topic")
     .map(({ arn }) => arn);
   const sources = jmsBridges
     .filter((bridge) => bridge.owner === broker.id && readsTopic(bridge) && !bridge.removed)
     .flatMap(({ source }) => (source.arn === undefined || source.roleArn ? [] : source.arn));
-  return [...new Set([...existing, ...sources])];
+  const subscriber = getSubscriberAccess(broker);
+  const controlRole = `role/${resourcePrefix(network, broker.id)}control`;
+  const watcher = { roleArn: buildArn("iam", broker, controlRole), actions: watchActions };
+  // An existing topic's other statement already lets control list it.
+  return [...new Set([...existing, ...sources])].map((topic) => [
+    topic,
+    existing.includes(topic) ? [subscriber] : [subscriber, watcher],
+  ]);
 }
 
 /** CloudFormation creates a stack's subscriptions as the role that `cdk bootstrap` gives it. */

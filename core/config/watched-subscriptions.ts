@@ -40,7 +40,7 @@ export function listBridgeSubscriptions(
   });
 }
 
-/** Only its owner may list such a topic, so the check lists the account's subscriptions instead. */
+/** The check can list such a topic's subscriptions only if its owner allows that. */
 export function isInOtherAccount({ topicArn, queueArn }: BridgeSubscription): boolean {
   return topicArn.split(":")[4] !== queueArn.split(":")[4];
 }

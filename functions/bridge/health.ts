@@ -7,7 +7,7 @@ import {
   readConstructFaults,
 } from "../../core/broker/health/bridge.ts";
 import { describeError } from "../../core/broker/health/faults.ts";
-import { watchSubscriptions } from "../../core/broker/health/subscriptions.ts";
+import { listIncompleteChecks, watchSubscriptions } from "../../core/broker/health/subscriptions.ts";
 import type { WatchedSource } from "../../core/config/watched-sources.ts";
 import type { BridgeSubscription } from "../../core/config/watched-subscriptions.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";
@@ -81,7 +81,13 @@ export async function createMonitoredBridge<H extends Handler>(
     if (own || !("command" in event)) return result;
     const status = result as BridgeStatus;
     const faults = await readConstructFaults(ports.stateStore, table, status, Date.now());
-    return { ...status, faults };
+    // If the table fails, `faults` says so.
+    const notices = await listIncompleteChecks(
+      ports.stateStore,
+      listSubscriptions(environment),
+      Date.now(),
+    ).catch(() => []);
+    return { ...status, faults, ...(notices.length > 0 && { notices }) };
   };
   return monitored as unknown as H;
 }

@@ -8,7 +8,7 @@ import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts"
 import { checkTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import {
   describeOwnerStatement,
-  findSubscriberStatement,
+  listSourceTopicStatements,
   listOwnerStatements,
 } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
@@ -51,18 +51,18 @@ export function reportNetworkWarnings(stack: Stack, network: Network): void {
   }
 }
 
-/** Prints the statement that lets a stack subscribe to a topic in another account. */
+/** Prints the statements that let a stack subscribe to a topic in another account, and watch it. */
 export function reportSourceTopicPolicy(stack: Stack, { env, topicName }: ITopic): void {
   // The topic's own ARN can hold a token for the partition.
   const arn = buildArn("sns", env, topicName);
   if (Token.isUnresolved(arn)) return;
-  const statement = findSubscriberStatement({ account: stack.account, region: env.region }, arn);
-  if (!statement) return;
-  const json = JSON.stringify(statement, undefined, 2);
+  const statements = listSourceTopicStatements({ account: stack.account, region: env.region }, arn);
+  if (statements.length === 0) return;
+  const json = JSON.stringify(statements, undefined, 2);
   warnOnce(
     stack,
     "existing-resource-policy",
-    `Add this statement to the policy of ${arn}:\n${json}`,
+    `Add these statements to the policy of ${arn}:\n${json}`,
   );
 }
 

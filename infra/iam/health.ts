@@ -1,6 +1,5 @@
 import { listOwnBridges } from "../../core/config/watched-sources.ts";
 import {
-  isInOtherAccount,
   listBridgeSubscriptions,
 } from "../../core/config/watched-subscriptions.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
@@ -35,7 +34,6 @@ export function getHealthCheckPermissions({ config, local }: Topology): Permissi
   const bridges = listOwnBridges(config);
   // Control can list the broker's own topics in any case.
   const sourceTopics = listBridgeSubscriptions(config, local)
-    .filter((subscription) => !isInOtherAccount(subscription))
     .map(({ topicArn }) => topicArn)
     .filter((arn) => bridges.some(({ source }) => source.arn === arn));
   return [

@@ -171,3 +171,16 @@ describe.each<BridgeKind>([
     },
   );
 });
+
+it.each(["construct", "broker"] as const)(
+  "a bridge of a %s only warns if another account has never allowed its topic's listing",
+  async (owner) => {
+    const bridge = await startHealthBridge({ owner, source: "foreign" }, (call) =>
+      call.operation === "ListSubscriptionsByTopic"
+        ? createAwsError("AuthorizationErrorException", "denied")
+        : undefined,
+    );
+    expect([...(await bridge.listErrors()), ...bridge.listBreachedMetrics()]).toEqual([]);
+    expect(await bridge.listNotices()).toEqual([expect.stringMatching(/bridge b.*is incomplete/)]);
+  },
+);

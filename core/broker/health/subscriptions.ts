@@ -1,6 +1,7 @@
-import { isInOtherAccount, type WatchedSubscription } from "../../config/watched-subscriptions.ts";
+import { type BridgeSubscription, isInOtherAccount, type WatchedSubscription } from "../../config/watched-subscriptions.ts";
 import type { StateStore } from "../../model/state-store.ts";
-import { describeError, type FaultReport, reportFault } from "./faults.ts";
+import { faultRows, leaseRows } from "../state/rows.ts";
+import { describeError, type FaultReport, isOpen, reportFault } from "./faults.ts";
 
 export interface ConfirmedSubscription {
   readonly topicArn: string;
@@ -13,52 +14,153 @@ export interface SubscriptionWatchPorts {
   listSubscriptions(topicArn?: string): AsyncIterable<ConfirmedSubscription>;
 }
 
-/** SNS allows 30 listings per second. Beyond this, one listing of the account comes first. */
-const maxSeparateListings = 10;
+/** SNS allows 30 listings per second. Beyond this many, the topics take turns. */
+const maxListingsPerTick = 10;
+const tickMs = 60_000;
+const dayMs = 24 * 3_600_000;
+/** How long a denied listing counts as a fault, after another account last allowed it. */
+const accessMemoryMs = 14 * dayMs;
+/** A fault with this grace never becomes lasting, so it raises no alarm. */
+const endlessGraceMs = 36_500 * dayMs;
+
+const faultVerbs = {
+  unsubscribed: "lacks",
+  unlistable: "cannot check",
+  incomplete: "cannot fully check",
+} as const;
+
+interface Finding {
+  readonly kind: keyof typeof faultVerbs;
+  readonly error: string;
+}
 
 /**
  * Reports the subscriptions that a stack created and SNS no longer has. It matches them by
  * endpoint, so the fault ends when an operator subscribes again.
+ *
+ * Only a topic's own listing proves a subscription. The account's listing keeps the subscriptions
+ * of a deleted topic, which a new topic of that name does not inherit.
  */
 export async function watchSubscriptions(
   ports: SubscriptionWatchPorts,
   watched: readonly WatchedSubscription[],
   now: number,
 ): Promise<void> {
-  const suspects =
-    watched.length > maxSeparateListings
-      ? await findUnlisted(ports.listSubscriptions(), watched).catch(() => watched)
-      : watched;
+  const turns = Math.ceil(watched.length / maxListingsPerTick);
+  const due = turns > 1 ? await chooseDue(ports, watched, turns, now) : watched;
   await Promise.all(
-    suspects.map(async (subscription) => {
-      const fault = await findFault(ports, subscription);
-      if (fault) await reportFault(ports.stateStore, fault, now);
+    due.map(async (subscription) => {
+      const finding = await checkSubscription(ports, subscription, now).catch(
+        (error): Finding => ({ kind: "unlistable", error: describeError(error) }),
+      );
+      if (!finding) return;
+      const { kind, error } = finding;
+      const fault: FaultReport = {
+        id: getFaultId(kind, subscription),
+        what: `${faultVerbs[kind]} the SNS subscription of ${describeSubscriber(subscription)}`,
+        resource: subscription.topicArn,
+        error,
+        ...(kind === "incomplete" && { graceMs: endlessGraceMs, retryInMs: turns * tickMs }),
+      };
+      await reportFault(ports.stateStore, fault, now);
     }),
   );
 }
 
-async function findFault(
+/** Lists the checks that a topic's owner does not allow. They are notices, and not errors. */
+export async function listIncompleteChecks(
+  stateStore: StateStore,
+  watched: readonly BridgeSubscription[],
+  now: number,
+): Promise<Pick<FaultReport, "what" | "resource" | "error">[]> {
+  const ids = watched.filter(isInOtherAccount).map((each) => getFaultId("incomplete", each));
+  const rows = await Promise.all(ids.map((id) => faultRows(stateStore).read(id)));
+  return rows
+    .flatMap((row) => (row && isOpen(row.value, now) ? row.value : []))
+    .map(({ what, resource, error }) => ({ what, resource, error }));
+}
+
+/** Returns those whose turn it is, those that the account lacks, and some that failed recently. */
+async function chooseDue(
+  ports: SubscriptionWatchPorts,
+  watched: readonly WatchedSubscription[],
+  turns: number,
+  now: number,
+): Promise<readonly WatchedSubscription[]> {
+  const [unlisted, faults] = await Promise.all([
+    findUnlisted(ports.listSubscriptions(), watched).catch(() => watched),
+    faultRows(ports.stateStore).list(),
+  ]);
+  const open = new Set(faults.filter(({ value }) => isOpen(value, now)).map(({ id }) => id));
+  const failed = watched.filter(
+    (each) =>
+      open.has(getFaultId("unsubscribed", each)) || open.has(getFaultId("unlistable", each)),
+  );
+  const turn = Math.floor(now / tickMs) % turns;
+  const inTurn = watched.filter((_, index) => index % turns === turn);
+  return [...new Set([...inTurn, ...unlisted, ...failed.slice(0, maxListingsPerTick)])];
+}
+
+async function checkSubscription(
   ports: SubscriptionWatchPorts,
   subscription: WatchedSubscription,
-): Promise<FaultReport | undefined> {
+  now: number,
+): Promise<Finding | undefined> {
+  if ("bridge" in subscription && isInOtherAccount(subscription))
+    return checkInOtherAccount(ports, subscription, now);
+  return findMissing(ports.listSubscriptions(subscription.topicArn), subscription);
+}
+
+/**
+ * The owner of the topic need not allow its listing. A topic that is created again loses its
+ * policy, however, so a lease records that the listing was allowed, and a later denial is a fault.
+ */
+async function checkInOtherAccount(
+  { stateStore, listSubscriptions }: SubscriptionWatchPorts,
+  subscription: BridgeSubscription,
+  now: number,
+): Promise<Finding | undefined> {
   const { topicArn } = subscription;
-  const isBridge = "bridge" in subscription;
-  const subscriber = isBridge ? `bridge ${subscription.bridge}` : "a Lambda consumer";
-  const toFault = (kind: string, verb: string, error: string): FaultReport => ({
-    id: `${kind}|${topicArn}|${subscriber}`,
-    what: `${verb} the SNS subscription of ${subscriber}`,
-    resource: topicArn,
-    error,
-  });
+  const [leases, leaseId] = [leaseRows(stateStore), `listing|${topicArn}`];
+  const lease = await leases.read(leaseId);
+  const remainingMs = (lease?.value.until ?? 0) - now;
   try {
-    const listing = ports.listSubscriptions(
-      isBridge && isInOtherAccount(subscription) ? undefined : topicArn,
-    );
-    if ((await findUnlisted(listing, [subscription])).length === 0) return undefined;
-    return toFault("unsubscribed", "lacks", explainRepair(subscription));
+    const finding = await findMissing(listSubscriptions(topicArn), subscription);
+    if (remainingMs < accessMemoryMs - dayMs)
+      await leases.tryWrite(leaseId, { until: now + accessMemoryMs }, lease);
+    return finding;
   } catch (error) {
-    return toFault("unlistable", "cannot check", describeError(error));
+    if ((error as Error).name !== "AuthorizationErrorException") throw error;
+    const missing = await findMissing(listSubscriptions(), subscription);
+    if (missing) return missing;
+    const advice =
+      'Ask its owner to add the statement that "spanmq check" or "cdk synth" prints. ' +
+      describeError(error);
+    if (remainingMs > 0) {
+      const cause = "The topic no longer allows its listing, so it may have been created again.";
+      return { kind: "unlistable", error: `${cause} ${advice}` };
+    }
+    const cause =
+      "The check is incomplete, because the topic does not allow its listing. " +
+      "If it is deleted and created again, its messages are lost without an error.";
+    return { kind: "incomplete", error: `${cause} ${advice}` };
   }
+}
+
+async function findMissing(
+  listing: AsyncIterable<ConfirmedSubscription>,
+  subscription: WatchedSubscription,
+): Promise<Finding | undefined> {
+  if ((await findUnlisted(listing, [subscription])).length === 0) return undefined;
+  return { kind: "unsubscribed", error: explainRepair(subscription) };
+}
+
+function getFaultId(kind: Finding["kind"], subscription: WatchedSubscription): string {
+  return `${kind}|${subscription.topicArn}|${describeSubscriber(subscription)}`;
+}
+
+function describeSubscriber(subscription: WatchedSubscription): string {
+  return "bridge" in subscription ? `bridge ${subscription.bridge}` : "a Lambda consumer";
 }
 
 /** Stops reading as soon as it has found them all. */

@@ -35,6 +35,8 @@ export interface BridgeStatus {
   readonly counters: BridgeCounters;
   /** What needs an operator. Only a `JmsBridge` construct has these: a broker lists its own. */
   readonly faults?: readonly BridgeFault[];
+  /** The checks that a `JmsBridge` construct is not allowed to make. Absent if there are none. */
+  readonly notices?: readonly BridgeFault[];
 }
 
 /** A failure that has lasted for about a minute. */

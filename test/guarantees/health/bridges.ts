@@ -53,7 +53,7 @@ const deployments = new Map<
 >();
 
 /** Starts one bridge, and returns just after a tick. */
-export async function startHealthBridge(kind: BridgeKind) {
+export async function startHealthBridge(kind: BridgeKind, fromStart?: Interference) {
   const { stacks, functionName } = getDeployment(kind);
   let interference: Interference | undefined;
   const broker = kind.source === "amqp" ? await startAmqpSource(() => interference) : undefined;
@@ -64,10 +64,11 @@ export async function startHealthBridge(kind: BridgeKind) {
       JSON.stringify(call).replace(/(queue|role|amqp|topic|foreign|arn)-(?=Bridge[A-Z])/g, ""),
     );
   onTestFinished(() =>
-    expectPermitted(aws.calls, toChecked, (text) => /:(sqs:\S+:source|role\/reader)$/.test(text)),
+    expectPermitted(aws.calls, toChecked, (text) => /:(sqs:\S+:source|222222222222:source|role\/reader)$/.test(text)),
   );
   const { queues, topics } = aws.cloud;
   for (const arn of [sourceArn, targetArn]) queues.create(arn);
+  aws.interfere(fromStart);
   await sleep(2 * minuteMs + 10_000);
   const { TopicArn: topicArn } =
     aws.calls.find(({ operation }) => operation === "Subscribe")?.input ?? {};
@@ -90,8 +91,18 @@ export async function startHealthBridge(kind: BridgeKind) {
     );
   }
 
+  async function listNotices(): Promise<readonly string[]> {
+    if (functionName === undefined) {
+      const admin = await connectAdmin({ network: kind.source, broker: "us", region, env });
+      return ((await admin.status()).notices ?? []).map(({ message }) => message);
+    }
+    const bridge = await connectBridgeFunction({ functionName, region, env });
+    return ((await bridge.status()).notices ?? []).map(({ what, error }) => `${what}: ${error}`);
+  }
+
   return {
     ...alarms,
+    listNotices,
     run: sleep,
     listErrors,
     listDelivered,

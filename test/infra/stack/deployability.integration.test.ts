@@ -59,13 +59,15 @@ describe("a subscription to another account's topic", () => {
     );
     const role = `arn:aws:iam::${usAccount}:role/cdk-hnb659fds-cfn-exec-role-${usAccount}-us-east-1`;
     const administrator = [{ Effect: "Allow", Action: "*", Resource: "*" }] as Statement[];
-    const evaluate = (action: string) =>
+    const evaluate = (action: string, caller = role) =>
       evaluateRequest(
-        { caller: { role }, action, resource: foreignTopic, owner: euAccount },
+        { caller: { role: caller }, action, resource: foreignTopic, owner: euAccount },
         administrator,
         statements,
       );
     expect(evaluate("sns:Subscribe")).toBe("allowed");
+    const control = `arn:aws:iam::${usAccount}:role/spanmq-net-us-control`;
+    expect(evaluate("sns:ListSubscriptionsByTopic", control)).toBe("allowed");
     expect(evaluate("sns:Publish")).not.toBe("allowed");
   });
 
@@ -77,7 +79,7 @@ describe("a subscription to another account's topic", () => {
 
   test("has its statement printed by the construct", () => {
     const { stack } = aConstruct();
-    Annotations.fromStack(stack).hasWarning("*", Match.stringLikeRegexp("cfn-exec-role"));
+    Annotations.fromStack(stack).hasWarning("*", Match.stringLikeRegexp("cfn-exec-role[^]*ListSubscriptionsByTopic"));
   });
 });
 

@@ -1,8 +1,8 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { createAddressResolver } from "../../../../aws/addresses.ts";
 import { listConfirmedSubscriptions } from "../../../../aws/sns/health.ts";
 import { checkHealth } from "../../../../core/broker/health/check.ts";
-import { watchSubscriptions } from "../../../../core/broker/health/subscriptions.ts";
+import { listIncompleteChecks, watchSubscriptions } from "../../../../core/broker/health/subscriptions.ts";
 import { listWatchedSubscriptions } from "../../../../core/config/watched-subscriptions.ts";
 import { aBrokerConfig } from "../../../support/broker-config.ts";
 import { sha256 } from "../../../support/hash.ts";
@@ -29,15 +29,17 @@ const aSubscription = (
   SubscriptionArn,
 });
 
+type Listing = ReturnType<typeof aSubscription>[];
+
 /** Runs a tick for each listing. SNS returns one subscription per page. */
-async function runTicks(config: object, listings: ReturnType<typeof aSubscription>[][]) {
+async function runTicks(config: object, listings: Listing[], accountListing?: Listing) {
   const stateStore = createMemoryStateStore();
   const watched = listWatchedSubscriptions({ ...base, ...config }, own);
   const listedTopics: (string | undefined)[] = [];
   for (const [minute, listing] of listings.entries()) {
     const send = async ({ input: { TopicArn, NextToken = 0 } }: { input: Input }) => {
       if (NextToken === 0) listedTopics.push(TopicArn);
-      const all = listing.filter((each) => !TopicArn || each.TopicArn === TopicArn);
+      const all = TopicArn ? listing.filter((each) => each.TopicArn === TopicArn) : (accountListing ?? listing);
       const next = NextToken + 1;
       return { Subscriptions: all.slice(NextToken, next), NextToken: next < all.length && next };
     };
@@ -90,14 +92,68 @@ it.each([
   expect(() => declare({ ...consumer, function: "Fn" })).toThrow("subscribes to a standard topic");
 });
 
-it("shares one listing among many topics, and confirms what it lacks", async () => {
-  const topics = [..."abcdefghijkl"];
-  const listing = topics.slice(1).map((topic) => aSubscription(topic));
+describe("a broker with many topics", () => {
+  const topics = Array.from({ length: 25 }, (_, index) => `t${index}`);
   const consumers = topics.map((topic) => aConsumer(topic, "Shop/One"));
-  const { faults, listedTopics } = await runTicks({ consumers }, [listing, listing]);
-  const { TopicArn } = aSubscription("a");
-  expect(faults.map(({ resource }) => resource)).toEqual([TopicArn]);
-  expect(listedTopics).toEqual([undefined, TopicArn, undefined, TopicArn]);
+  const all = topics.map((topic) => aSubscription(topic));
+  const without = (index: number) => all.toSpliced(index, 1);
+
+  it("lists at most ten of them in a tick, and each within three ticks", async () => {
+    const { listedTopics: first } = await runTicks({ consumers }, [all]);
+    expect(first.filter(Boolean).length).toBeLessThanOrEqual(10);
+    const { listedTopics } = await runTicks({ consumers }, [all, all, all]);
+    expect(listedTopics.filter(Boolean).sort()).toEqual(all.map(({ TopicArn }) => TopicArn).sort());
+  });
+
+  it("reports a deleted subscription before its topic's turn", async () => {
+    const { faults } = await runTicks({ consumers }, [without(2), without(2)]);
+    expect(faults.map(({ resource }) => resource)).toEqual([all[2]?.TopicArn]);
+  });
+
+  it.each([4, 5, 6])("reports a recreated topic at tick %i", async (ticks) => {
+    const { faults } = await runTicks({ consumers }, Array(ticks).fill(without(2)), all);
+    expect(faults.map(({ resource }) => resource)).toEqual([all[2]?.TopicArn]);
+  });
+});
+
+describe("a bridge from another account's topic", () => {
+  const topicArn = "arn:aws:sns:us-east-1:222222222222:source";
+  const queueArn = "arn:aws:sqs:us-east-1:111111111111:input";
+  const watched = [{ topicArn, queueArn, bridge: "b" }];
+  const day = 24 * 60;
+
+  /** Each step is the topic's answer, and the minute of the first of two ticks. */
+  it.each<[string, [string, number][], RegExp | undefined, boolean]>([
+    ["has the subscription", [["listed", 0]], undefined, false],
+    ["was created again", [["empty", 0]], /^lacks/, false],
+    ["never allowed its listing", [["denied", 0]], undefined, true],
+    ["was deleted", [["missing", 0]], /^cannot check.*NotFound/, false],
+    [
+      "was created again without its policy",
+      [["listed", 0], ["listed", 10 * day], ["denied", 20 * day]],
+      /^cannot check.*created again/,
+      false,
+    ],
+    ["withdrew the permission long ago", [["listed", 0], ["denied", 15 * day]], undefined, true],
+    ["has allowed its listing since", [["denied", 0], ["listed", 2]], undefined, false],
+  ])("is judged by the topic, which %s", async (_, steps, fault, isIncomplete) => {
+    const stateStore = createMemoryStateStore();
+    let now = 0;
+    for (const [answer, minute] of steps) {
+      const name = { denied: "AuthorizationErrorException", missing: "NotFoundException" }[answer];
+      async function* listSubscriptions(arn?: string) {
+        if (arn && name) throw Object.assign(new Error("no"), { name });
+        if (!arn || answer === "listed") yield { topicArn, endpoint: queueArn };
+      }
+      for (now of [minute * 60_000, (minute + 1) * 60_000])
+        await watchSubscriptions({ stateStore, listSubscriptions }, watched, now);
+    }
+    const faults = await checkHealth({ stateStore }, now);
+    expect(faults.map(({ what, error }) => `${what}: ${error}`)).toEqual(
+      fault ? [expect.stringMatching(fault)] : [],
+    );
+    expect(await listIncompleteChecks(stateStore, watched, now)).toHaveLength(Number(isIncomplete));
+  });
 });
 
 it("calls nothing for other consumers, or for a bridge that is removed or reads a queue", async () => {
