@@ -15,6 +15,7 @@ import { resolveQueuesByRegion, returnReachableQueueUrls } from "./messaging/que
 import { reportFunctionSenders } from "./messaging/senders.ts";
 import { createStores } from "./messaging/stores.ts";
 import { supportTraceHeaders } from "./messaging/trace-headers.ts";
+import { validateMessages } from "./messaging/validation.ts";
 
 export interface Emulators {
   readonly sqs: string;
@@ -53,6 +54,7 @@ export async function startEmulators({
   resolveQueuesByRegion(fauxqs);
   returnReachableQueueUrls(fauxqs);
   applyOutages(fauxqs, stores.sqsStore, outages);
+  validateMessages(fauxqs);
   checkWriteConditions(fauxqs, stores.s3Store);
   const bucketRegions = new Map<string, string>();
   supportLargeMessages(fauxqs, outages, bucketRegions);
