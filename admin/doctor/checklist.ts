@@ -20,6 +20,7 @@ import { isDeadLetterDestination, resolvePolicy } from "../../core/policy/policy
 import type { AdminBroker } from "../brokers/broker.ts";
 import { readDestinations } from "../destinations/list.ts";
 import type { DoctorCheck, DoctorFinding } from "../types/doctor.ts";
+import { checkAlarmAccess } from "./alarm-topic.ts";
 
 /** Stands for the queues that a broker without destinations will get. */
 const anyQueue: Destination = { kind: "queue", name: ">" };
@@ -63,7 +64,7 @@ async function listApplicationDestinations(broker: AdminBroker): Promise<Destina
 
 function checkEdition({ deployment }: BrokerConfig): DoctorFinding {
   const unset = listUnsetEditionKeys(deployment);
-  if (unset.length === 0) return done(`Sets every key of edition ${latestEdition}.`);
+  if (unset.length === 0) return done("Sets every deployment key of the edition.");
   return toDo(`Add "edition": ${latestEdition}, which sets ${formatNames(unset)}.`);
 }
 
@@ -78,8 +79,10 @@ async function checkAlarms({ config, addresses, sns }: AdminBroker): Promise<Doc
     if (!isNotFoundError(error)) throw error;
     return toDo(`Create the alarm topic ${arn}, and subscribe to it.`);
   }
+  const { obstacle, doubts } = await checkAlarmAccess(sns, arn, addresses.own.location.account);
+  if (obstacle !== undefined) return toDo(obstacle);
   return alarmOnErrors
-    ? done(`${arn} has a subscriber.`)
+    ? done([`${arn} has a subscriber.`, ...doubts].join(" "))
     : toDo("Set deployment.alarmOnErrors, or a handler's dead letters page nobody.");
 }
 

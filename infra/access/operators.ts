@@ -48,9 +48,9 @@ export function getReadOnlyPermissions(topology: Topology): Permission[] {
       ],
       resources: listTopicArns(topology),
     },
-    // `doctor` checks that the alarm topic has a confirmed subscription.
+    // `doctor` checks that the alarm topic has a confirmed subscription, and admits CloudWatch.
     {
-      actions: ["sns:ListSubscriptionsByTopic"],
+      actions: ["sns:GetTopicAttributes", "sns:ListSubscriptionsByTopic"],
       resources: alarmTopic ? [getAlarmTopicArn(local, alarmTopic)] : [],
     },
     // These actions do not support resource-level permissions.

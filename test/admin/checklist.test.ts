@@ -72,6 +72,46 @@ test.for<[RegExp, () => object]>([
   expect(await listOpen({}, answer)).toEqual([expect.stringMatching(text)]);
 });
 
+const cloudWatch = { Service: "cloudwatch.amazonaws.com" };
+const allow = (Principal: unknown, Condition?: object) => ({
+  Effect: "Allow",
+  Action: "SNS:Publish",
+  Principal,
+  Condition,
+});
+const withPolicy = (...Statement: object[]) => ({ Policy: JSON.stringify({ Statement }) });
+const owner = (account: string) => ({ StringEquals: { "AWS:SourceOwner": account } });
+const denyPlaintext = { ...allow("*", { Bool: { "aws:SecureTransport": false } }), Effect: "Deny" };
+const refusedByPolicy = /^warning: CloudWatch cannot publish.*the topic's policy/;
+
+test.for<[string, object, RegExp]>([
+  ["the default policy", withPolicy(allow({ AWS: "*" }, owner("000000000000"))), /^ok.*subscriber.$/],
+  ["a grant to CloudWatch", withPolicy(allow(cloudWatch), denyPlaintext), /^ok.*subscriber.$/],
+  [
+    "a grant to some alarms",
+    withPolicy(allow(cloudWatch, { ArnLike: { "aws:SourceArn": "arn:*:alarm:a*" } })),
+    /^ok.*could not be checked/,
+  ],
+  ["another account's default", withPolicy(allow("*", owner("111111111111"))), refusedByPolicy],
+  ["a policy that only requires TLS", withPolicy(denyPlaintext), refusedByPolicy],
+  ["a grant to S3 alone", withPolicy(allow({ Service: "s3.amazonaws.com" })), refusedByPolicy],
+  ["a denial", withPolicy(allow("*"), { ...allow(cloudWatch), Effect: "Deny" }), refusedByPolicy],
+  ["AWS's key", { KmsMasterKeyId: "alias/aws/sns" }, /^warning: .*alias.aws.sns/],
+  ["the ARN of AWS's key", { KmsMasterKeyId: "arn:aws:kms:r:1:alias/aws/sns" }, /^warning/],
+  ["another key", { KmsMasterKeyId: "alias/mine" }, /^ok.*alias.mine.*kms:Decrypt.*cloudwatch/],
+])("judges whether CloudWatch can publish to a topic with %s", async ([, Attributes, text]) => {
+  const checks = await check({}, () => ({ ...subscribed("arn:aws:sns:1")(), Attributes }));
+  const { result, message } = checks.find(({ subject }) => subject === "alarms") ?? {};
+  expect(`${result}: ${message}`).toMatch(text);
+});
+
+test("passes the alarm step for a role that may not read the topic's attributes", async () => {
+  const answers = [subscribed("arn:aws:sns:1"), fail("AuthorizationErrorException")];
+  expect(await check({}, () => answers.shift()?.() ?? {})).toContainEqual(
+    expect.objectContaining({ result: "ok", message: expect.stringMatching(/GetTopicAttributes/) }),
+  );
+});
+
 test("keeps open steps out of the checks that decide doctor's exit code", async () => {
   const broker = createFakeBroker({ network: "n", brokers: { a: { region } } }, "a", () => ({}));
   const setup = { ...broker.setup, endpoints: { lambda: "http://127.0.0.1:0" } };

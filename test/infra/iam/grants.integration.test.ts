@@ -149,12 +149,12 @@ describe("grants by name", () => {
 });
 
 describe("the operator role", () => {
-  test("may list the subscriptions of the alarm topic, for doctor", () => {
+  test.for(["sns:ListSubscriptionsByTopic", "sns:GetTopicAttributes"])("may call %s on the alarm topic", (action) => {
     const template = resolveTemplate(buildBroker({ operatorsRoleArn, alarmTopic: "on-call" }));
     const mayList = (name: string) =>
       allows(
         template.identityPolicy("operators"),
-        "sns:ListSubscriptionsByTopic",
+        action,
         own.topicArn(name),
       );
     expect(["on-call", "other"].map(mayList)).toEqual([true, false]);
