@@ -2,6 +2,7 @@ import { App, Duration, Stack } from "aws-cdk-lib";
 import { AdjustmentType } from "aws-cdk-lib/aws-applicationautoscaling";
 import { MathExpression } from "aws-cdk-lib/aws-cloudwatch";
 import { Vpc } from "aws-cdk-lib/aws-ec2";
+import { Platform } from "aws-cdk-lib/aws-ecr-assets";
 import * as ecs from "aws-cdk-lib/aws-ecs";
 import { buildNetwork, getBrokerStack, loadNetwork } from "spanmq/cdk";
 
@@ -11,7 +12,10 @@ const stack = new Stack(app, "Transcoder", { env: { account: eu.account, region:
 
 const taskDefinition = new ecs.FargateTaskDefinition(stack, "Task");
 const container = taskDefinition.addContainer("Worker", {
-  image: ecs.ContainerImage.fromAsset(".", { exclude: ["cdk.out", "node_modules"] }),
+  image: ecs.ContainerImage.fromAsset(".", {
+    exclude: ["cdk.out", "node_modules"],
+    platform: Platform.LINUX_AMD64, // Fargate's default, even if you build on ARM
+  }),
   logging: ecs.LogDrivers.awsLogs({ streamPrefix: "worker" }),
   stopTimeout: Duration.seconds(120),
 });

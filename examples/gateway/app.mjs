@@ -1,4 +1,6 @@
 import { App, Duration, Stack } from "aws-cdk-lib";
+import { Vpc } from "aws-cdk-lib/aws-ec2";
+import { Platform } from "aws-cdk-lib/aws-ecr-assets";
 import * as ecs from "aws-cdk-lib/aws-ecs";
 import { buildNetwork, loadNetwork } from "spanmq/cdk";
 
@@ -15,7 +17,10 @@ us.grantConsume(task.taskRole, "orders.>");
 // /health also fails during a broker's outage, when replacing the task would not help.
 const probe = "fetch('http://127.0.0.1:9464/metrics').then(({ ok }) => process.exit(ok ? 0 : 1))";
 const gateway = task.addContainer("gateway", {
-  image: ecs.ContainerImage.fromAsset(".", { exclude: ["node_modules", "cdk.out", ".git"] }),
+  image: ecs.ContainerImage.fromAsset(".", {
+    exclude: ["node_modules", "cdk.out", ".git"],
+    platform: Platform.LINUX_AMD64, // Fargate's default, even if you build on ARM
+  }),
   command: ["--region", us.region, "--openwire-port", "61616", "--health-port", "9464", "--json"],
   environment: { SPANMQ_NETWORK: network.network, SPANMQ_BROKER: us.broker },
   healthCheck: { command: ["CMD", "node", "-e", probe], startPeriod: Duration.seconds(30) },
@@ -34,9 +39,12 @@ shop.addContainerDependencies({
   condition: ecs.ContainerDependencyCondition.HEALTHY,
 });
 
+// Public addresses let the tasks reach AWS without a NAT gateway, which is billed even when idle.
+const vpc = new Vpc(stack, "Vpc", { maxAzs: 2, natGateways: 0 });
 new ecs.FargateService(stack, "Service", {
-  cluster: new ecs.Cluster(stack, "Cluster"),
+  cluster: new ecs.Cluster(stack, "Cluster", { vpc }),
   taskDefinition: task,
+  assignPublicIp: true,
   minHealthyPercent: 100,
   circuitBreaker: { rollback: true },
 });

@@ -26,6 +26,8 @@ test("the service scales from zero, and the worker runs with the container's var
   const list = (type: string) =>
     template.ofType(`AWS::${type}`).map(({ properties }) => properties);
 
+  const assets = readFileSync(join(cwd, "cdk.out/Transcoder.assets.json"), "utf8");
+  expect(assets).toContain('"platform": "linux/amd64"');
   expect(list("ApplicationAutoScaling::ScalableTarget")).toMatchObject([{ MinCapacity: 0 }]);
   const alarms = list("CloudWatch::Alarm");
   expect(alarms).toMatchObject([

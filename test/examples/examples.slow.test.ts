@@ -148,6 +148,8 @@ test("gateway: the app starts the sidecar first, and grants the task the orders 
   const [gateway, shop] = findProperties(/^Task[\dA-F]{8}$/).ContainerDefinitions;
   expect(shop.DependsOn).toEqual([{ ContainerName: "gateway", Condition: "HEALTHY" }]);
   expect(gateway).not.toHaveProperty("PortMappings");
+  const assets = readFileSync(join(project, "cdk.out/Shop.assets.json"), "utf8");
+  expect(assets).toContain('"platform": "linux/amd64"');
   const policy = JSON.stringify(findProperties(/^TaskTaskRoleDefaultPolicy/));
   for (const name of ["sys-brain", "sys-control", "sys-ingress", "s-*", "q-orders"])
     expect(policy).toContain(`spanmq-orders-us-${name}`);
