@@ -1,6 +1,8 @@
 import type { LambdaClient } from "@aws-sdk/client-lambda";
-import { journalRows } from "../../core/broker/state/rows.ts";
+import { journalRows, viewRows } from "../../core/broker/state/rows.ts";
 import { listCoverageGaps } from "../../core/config/coverage.ts";
+import { describeSharedWork } from "../../core/config/standby-consumers.ts";
+import { toDestination } from "../../core/destination/destination.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { listConsumerQueues } from "../destinations/backlogs.ts";
@@ -40,7 +42,24 @@ export async function checkProtection(
     gaps.push(...describeUnrecorded(...(await Promise.all(reports))));
   }
   const notCovered = gaps.length > 0 ? ` Not covered: ${gaps.join(" ")}` : "";
-  return { result: "ok", message: `Protects ${protects.join(", ")}.${notCovered}` };
+  const sharedWork = await findSharedWork(broker, standby);
+  const suggestion = sharedWork === undefined ? "" : ` Suggestion: ${sharedWork}.`;
+  return { result: "ok", message: `Protects ${protects.join(", ")}.${notCovered}${suggestion}` };
+}
+
+/** Looks in the routing tables for queues that have consumers both here and behind the standby. */
+async function findSharedWork(
+  { config, stateStore }: AdminBroker,
+  standby: BrokerId,
+): Promise<string | undefined> {
+  const links = config.connectors.filter(({ to }) => to === standby).map(({ link }) => link);
+  const shared = (await viewRows(stateStore).list()).filter(
+    ({ value: { candidates } }) =>
+      candidates.some(({ to }) => to !== "link") &&
+      candidates.some((each) => each.to === "link" && !each.isStatic && links.includes(each.link)),
+  );
+  const destinations = shared.map(({ id }) => toDestination(id));
+  return describeSharedWork(config, standby, destinations);
 }
 
 /** At a standby: checks that a primary's copies can arrive, and reports their lag. */

@@ -144,6 +144,7 @@ async function checkFile(
   const { describeProtections } = await import("../../core/config/protection.ts");
   const { describeCoverageGaps } = await import("../../core/config/coverage.ts");
   const { suggestHomes } = await import("../../core/config/validation/missing-homes.ts");
+  const { suggestLocalConsumers } = await import("../../core/config/standby-consumers.ts");
   const { getEffectivePolicy } = await import("../../core/config/effective-policy.ts");
   const { describeDirectQueues } = await import("../../core/config/direct-obstacles.ts");
   try {
@@ -176,6 +177,7 @@ async function checkFile(
       ],
       suggestions: [
         ...suggestHomes(config).map((message) => ({ id: "fifo-home", message })),
+        ...suggestLocalConsumers(config).map((message) => ({ id: "standby-consumers", message })),
         ...(config.policySuggestions ?? []).map((message) => ({ id: "policy-keys", message })),
         ...suggestAudit(brokers).map((message) => ({ id: "replay-audit", message })),
         ...(config.bucketSuggestions ?? []).map((message) => ({ id: "bucket-owner", message })),
