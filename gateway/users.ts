@@ -47,6 +47,15 @@ export const usersSchema = z
   .min(1, usersRule)
   .max(100, usersRule);
 
+/** Describes each `peer` that `usersSchema` drops. It quotes no value, which could be a secret. */
+export function listIgnoredPeerKeys(logins: readonly unknown[]): string[] {
+  return logins.flatMap((login, index) => {
+    const { peer = false } = login as { readonly peer?: unknown };
+    if (typeof peer === "boolean") return [];
+    return `"peer" of login ${index + 1} is ignored, so it admits no ActiveMQ peer: write true or false, without quotes`;
+  });
+}
+
 function normalizePattern(text: string): string {
   return toDestinationKey(toDestination(normalizeScheme(text)));
 }

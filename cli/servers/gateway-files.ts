@@ -2,7 +2,8 @@
 
 import { describeFailure } from "../../core/error-text.ts";
 import type { GatewayOptions } from "../../gateway/options.ts";
-import { usersSchema } from "../../gateway/users.ts";
+import { listIgnoredPeerKeys, usersSchema } from "../../gateway/users.ts";
+import { createWarning } from "../../gateway/warning.ts";
 import { parseJsonFile } from "../../infra/config/json-file.ts";
 import { readWithinLimit } from "../../infra/config/load-file.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
@@ -12,11 +13,13 @@ const certVariable = "SPANMQ_GATEWAY_TLS_CERT";
 const keyVariable = "SPANMQ_GATEWAY_TLS_KEY";
 const usersAdvice = 'write { "username": "...", "password": "..." }, or a list of 1 to 100 of them';
 
+type Warn = (problem: Error) => void;
+
 /** Reads the file, or else the variable. A variable that is set but empty is an error. */
-export async function loadUsers(path: string | undefined): Promise<GatewayOptions["users"]> {
-  if (path !== undefined) return parseUsers(path, await readSecret("--users-file", path));
+export async function loadUsers(path: string | undefined, warn?: Warn): Promise<GatewayOptions["users"]> {
+  if (path !== undefined) return parseUsers(path, await readSecret("--users-file", path), warn);
   const text = process.env[usersVariable];
-  return text === undefined ? undefined : parseUsers(usersVariable, Buffer.from(text));
+  return text === undefined ? undefined : parseUsers(usersVariable, Buffer.from(text), warn);
 }
 
 /** Reads each part from its file, or else from its variable. */
@@ -38,9 +41,14 @@ export async function loadTls(
   };
 }
 
-function parseUsers(source: string, bytes: Buffer): GatewayOptions["users"] {
-  const { data, error } = usersSchema.safeParse([parseJson(source, bytes)].flat());
-  if (data) return data;
+function parseUsers(source: string, bytes: Buffer, warn?: Warn): GatewayOptions["users"] {
+  const logins = [parseJson(source, bytes)].flat();
+  const { data, error } = usersSchema.safeParse(logins);
+  if (data) {
+    for (const text of listIgnoredPeerKeys(logins))
+      warn?.(createWarning("PEER_PROBLEM", `${source}: ${text}`));
+    return data;
+  }
   const [index, key] = error.issues[0]?.path ?? [];
   const problem = key
     ? `"${String(key)}" of login ${Number(index) + 1} ${error.issues[0]?.message}`

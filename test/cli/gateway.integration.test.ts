@@ -17,6 +17,16 @@ test.for([json, `[${json},]`, `\ufeff// The shop\r\n${json}\r\n`, json.replace("
   },
 );
 
+test('warns of a "peer" that is not a boolean, and reads it as no peer', async () => {
+  const warn = vi.fn();
+  const logins = [true, "true", false].map((peer) => ({ ...login, peer }));
+  const users = await loadUsers(writeFile(JSON.stringify(logins)), warn);
+  expect(users?.map(({ peer }) => peer)).toEqual([true, undefined, false]);
+  expect(warn.mock.calls).toMatchObject([
+    [{ code: "PEER_PROBLEM", message: expect.stringContaining('"peer" of login 2 is ignored') }],
+  ]);
+});
+
 test("reads users from the environment, and does not take an empty variable for none", async () => {
   expect(await loadUsers(undefined)).toBeUndefined();
   vi.stubEnv("SPANMQ_GATEWAY_USERS", json);

@@ -17,6 +17,10 @@ const protocols = {
   AMQP: { flag: "--listen", port: 5_672, securePort: 5_671 },
 };
 
+const certificateAdvice =
+  "the gateway does not check client certificates: give each client a login, or check them in a " +
+  "proxy that ends TLS";
+
 /** By the first word of a scheme, such as `stomp+nio+ssl`. */
 const schemes = new Map<string, Protocol>([
   ["tcp", "OpenWire"],
@@ -45,6 +49,7 @@ export function suggestGateways({ report }: Draft, broker: DraftBroker): string[
     if (!first) served.push(transport);
     const { port } = first ?? transport;
     report.add(element, "changed", `${protocol} clients connect to a gateway, on port ${port}`);
+    if (asksForClientCertificates(element)) report.add(element, "unsupported", certificateAdvice);
   }
   return [...groupBy(served, ({ isSecure }) => isSecure)].map(([isSecure, transports]) =>
     [
@@ -53,6 +58,11 @@ export function suggestGateways({ report }: Draft, broker: DraftBroker): string[
       ...(isSecure ? ["--tls-cert cert.pem --tls-key key.pem"] : []),
     ].join(" "),
   );
+}
+
+/** ActiveMQ takes these options with or without the prefix `transport.`. */
+function asksForClientCertificates(element: XmlElement): boolean {
+  return /[?&.](need|want)ClientAuth=true\b/i.test(readAttribute(element, "uri") ?? "");
 }
 
 /** On Amazon MQ, a connector has no URI. Its name is its protocol, and it always uses TLS. */

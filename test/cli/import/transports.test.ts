@@ -46,3 +46,14 @@ test("reports the port of each connector's clients, or that they have none", () 
     "4 unsupported transportConnector: the gateway serves only OpenWire, STOMP and AMQP",
   ]);
 });
+
+test.for([
+  ["ssl://a:1?needClientAuth=true", true],
+  ["amqp+ssl://a:1?x=1&amp;transport.needClientAuth=true", true],
+  ["ssl://a:1?wantClientAuth=TRUE", true],
+  ["ssl://a:1?needClientAuth=false", false],
+] as const)("says whether %s loses its client certificates", ([uri, isReported]) => {
+  const entries = listEntries(importTransports([withUri(uri)]));
+  expect(/unsupported .*does not check client certificates/.test(entries)).toBe(isReported);
+  expect(entries).toContain("clients connect to a gateway");
+});
