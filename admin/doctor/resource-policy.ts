@@ -1,5 +1,7 @@
 type OneOrMany<T> = T | readonly T[];
-type Principal = string | { readonly AWS?: OneOrMany<string>; readonly Service?: OneOrMany<string> };
+type Principal =
+  | string
+  | { readonly AWS?: OneOrMany<string>; readonly Service?: OneOrMany<string> };
 
 interface Statement {
   readonly Effect: "Allow" | "Deny";

@@ -16,7 +16,10 @@ const usersAdvice = 'write { "username": "...", "password": "..." }, or a list o
 type Warn = (problem: Error) => void;
 
 /** Reads the file, or else the variable. A variable that is set but empty is an error. */
-export async function loadUsers(path: string | undefined, warn?: Warn): Promise<GatewayOptions["users"]> {
+export async function loadUsers(
+  path: string | undefined,
+  warn?: Warn,
+): Promise<GatewayOptions["users"]> {
   if (path !== undefined) return parseUsers(path, await readSecret("--users-file", path), warn);
   const text = process.env[usersVariable];
   return text === undefined ? undefined : parseUsers(usersVariable, Buffer.from(text), warn);

@@ -7,7 +7,10 @@ import {
   readConstructFaults,
 } from "../../core/broker/health/bridge.ts";
 import { describeError } from "../../core/broker/health/faults.ts";
-import { listIncompleteChecks, watchSubscriptions } from "../../core/broker/health/subscriptions.ts";
+import {
+  listIncompleteChecks,
+  watchSubscriptions,
+} from "../../core/broker/health/subscriptions.ts";
 import type { WatchedSource } from "../../core/config/watched-sources.ts";
 import type { BridgeSubscription } from "../../core/config/watched-subscriptions.ts";
 import { type Addresses, getBrokerAddresses } from "../../core/destination/addresses.ts";

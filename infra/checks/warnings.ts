@@ -8,8 +8,8 @@ import { checkBrokerLimits } from "../../core/config/deployment/stack-limits.ts"
 import { checkTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import {
   describeOwnerStatement,
-  listSourceTopicStatements,
   listOwnerStatements,
+  listSourceTopicStatements,
 } from "../../core/config/existing-access.ts";
 import type { Network } from "../../core/config/network.ts";
 import { findStandby } from "../../core/config/standby.ts";

@@ -1,7 +1,5 @@
 import { listOwnBridges } from "../../core/config/watched-sources.ts";
-import {
-  listBridgeSubscriptions,
-} from "../../core/config/watched-subscriptions.ts";
+import { listBridgeSubscriptions } from "../../core/config/watched-subscriptions.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
 import { faultNoteTag } from "../../core/destination/fault-note.ts";
 import { getAllQueuesArnPattern, restrictToPartitions } from "../access/scopes.ts";

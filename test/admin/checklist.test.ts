@@ -85,7 +85,11 @@ const denyPlaintext = { ...allow("*", { Bool: { "aws:SecureTransport": false } }
 const refusedByPolicy = /^warning: CloudWatch cannot publish.*the topic's policy/;
 
 test.for<[string, object, RegExp]>([
-  ["the default policy", withPolicy(allow({ AWS: "*" }, owner("000000000000"))), /^ok.*subscriber.$/],
+  [
+    "the default policy",
+    withPolicy(allow({ AWS: "*" }, owner("000000000000"))),
+    /^ok.*subscriber.$/,
+  ],
   ["a grant to CloudWatch", withPolicy(allow(cloudWatch), denyPlaintext), /^ok.*subscriber.$/],
   [
     "a grant to some alarms",

@@ -1,4 +1,8 @@
-import { type BridgeSubscription, isInOtherAccount, type WatchedSubscription } from "../../config/watched-subscriptions.ts";
+import {
+  type BridgeSubscription,
+  isInOtherAccount,
+  type WatchedSubscription,
+} from "../../config/watched-subscriptions.ts";
 import type { StateStore } from "../../model/state-store.ts";
 import { faultRows, leaseRows } from "../state/rows.ts";
 import { describeError, type FaultReport, isOpen, reportFault } from "./faults.ts";

@@ -40,7 +40,12 @@ import { findUpdateBlockers, type UpdateBlockers } from "./teardown.ts";
 /** SQS keeps a dead letter for up to 14 days. */
 const removedEntryRetentionMs = 15 * 24 * 3_600_000;
 
-export interface UpdatePorts extends CountPorts, HomeGuardPorts, BodyGuardPorts, DirectRoutePorts, OverridePorts {
+export interface UpdatePorts
+  extends CountPorts,
+    HomeGuardPorts,
+    BodyGuardPorts,
+    DirectRoutePorts,
+    OverridePorts {
   readonly stateStore: StateStore;
   readonly events: EventSender;
   readonly key: SigningKey;
@@ -107,7 +112,10 @@ async function findRejection(
   }
   return (
     (await findBodyRejection(ports, before, after)) ??
-    describeBlockedUpdate(after.broker, await findUpdateBlockers(ports, before, after, addresses)) ??
+    describeBlockedUpdate(
+      after.broker,
+      await findUpdateBlockers(ports, before, after, addresses),
+    ) ??
     (await findReplacementRejection(ports.stateStore, before, after)) ??
     (await findHomeRejection(ports, record, after))
   );

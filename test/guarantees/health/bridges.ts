@@ -64,7 +64,9 @@ export async function startHealthBridge(kind: BridgeKind, fromStart?: Interferen
       JSON.stringify(call).replace(/(queue|role|amqp|topic|foreign|arn)-(?=Bridge[A-Z])/g, ""),
     );
   onTestFinished(() =>
-    expectPermitted(aws.calls, toChecked, (text) => /:(sqs:\S+:source|222222222222:source|role\/reader)$/.test(text)),
+    expectPermitted(aws.calls, toChecked, (text) =>
+      /:(sqs:\S+:source|222222222222:source|role\/reader)$/.test(text),
+    ),
   );
   const { queues, topics } = aws.cloud;
   for (const arn of [sourceArn, targetArn]) queues.create(arn);

@@ -149,16 +149,15 @@ describe("grants by name", () => {
 });
 
 describe("the operator role", () => {
-  test.for(["sns:ListSubscriptionsByTopic", "sns:GetTopicAttributes"])("may call %s on the alarm topic", (action) => {
-    const template = resolveTemplate(buildBroker({ operatorsRoleArn, alarmTopic: "on-call" }));
-    const mayList = (name: string) =>
-      allows(
-        template.identityPolicy("operators"),
-        action,
-        own.topicArn(name),
-      );
-    expect(["on-call", "other"].map(mayList)).toEqual([true, false]);
-  });
+  test.for(["sns:ListSubscriptionsByTopic", "sns:GetTopicAttributes"])(
+    "may call %s on the alarm topic",
+    (action) => {
+      const template = resolveTemplate(buildBroker({ operatorsRoleArn, alarmTopic: "on-call" }));
+      const mayList = (name: string) =>
+        allows(template.identityPolicy("operators"), action, own.topicArn(name));
+      expect(["on-call", "other"].map(mayList)).toEqual([true, false]);
+    },
+  );
 
   test("gets policies within IAM's size limit that cover existing queues", () => {
     const template = resolveTemplate(buildBroker({ operatorsRoleArn }));

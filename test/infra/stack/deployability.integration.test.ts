@@ -79,7 +79,10 @@ describe("a subscription to another account's topic", () => {
 
   test("has its statement printed by the construct", () => {
     const { stack } = aConstruct();
-    Annotations.fromStack(stack).hasWarning("*", Match.stringLikeRegexp("cfn-exec-role[^]*ListSubscriptionsByTopic"));
+    Annotations.fromStack(stack).hasWarning(
+      "*",
+      Match.stringLikeRegexp("cfn-exec-role[^]*ListSubscriptionsByTopic"),
+    );
   });
 });
 

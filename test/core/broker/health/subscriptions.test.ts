@@ -2,7 +2,10 @@ import { describe, expect, it } from "vitest";
 import { createAddressResolver } from "../../../../aws/addresses.ts";
 import { listConfirmedSubscriptions } from "../../../../aws/sns/health.ts";
 import { checkHealth } from "../../../../core/broker/health/check.ts";
-import { listIncompleteChecks, watchSubscriptions } from "../../../../core/broker/health/subscriptions.ts";
+import {
+  listIncompleteChecks,
+  watchSubscriptions,
+} from "../../../../core/broker/health/subscriptions.ts";
 import { listWatchedSubscriptions } from "../../../../core/config/watched-subscriptions.ts";
 import { aBrokerConfig } from "../../../support/broker-config.ts";
 import { sha256 } from "../../../support/hash.ts";
@@ -39,7 +42,9 @@ async function runTicks(config: object, listings: Listing[], accountListing?: Li
   for (const [minute, listing] of listings.entries()) {
     const send = async ({ input: { TopicArn, NextToken = 0 } }: { input: Input }) => {
       if (NextToken === 0) listedTopics.push(TopicArn);
-      const all = TopicArn ? listing.filter((each) => each.TopicArn === TopicArn) : (accountListing ?? listing);
+      const all = TopicArn
+        ? listing.filter((each) => each.TopicArn === TopicArn)
+        : (accountListing ?? listing);
       const next = NextToken + 1;
       return { Subscriptions: all.slice(NextToken, next), NextToken: next < all.length && next };
     };
@@ -130,12 +135,32 @@ describe("a bridge from another account's topic", () => {
     ["was deleted", [["missing", 0]], /^cannot check.*NotFound/, false],
     [
       "was created again without its policy",
-      [["listed", 0], ["listed", 10 * day], ["denied", 20 * day]],
+      [
+        ["listed", 0],
+        ["listed", 10 * day],
+        ["denied", 20 * day],
+      ],
       /^cannot check.*created again/,
       false,
     ],
-    ["withdrew the permission long ago", [["listed", 0], ["denied", 15 * day]], undefined, true],
-    ["has allowed its listing since", [["denied", 0], ["listed", 2]], undefined, false],
+    [
+      "withdrew the permission long ago",
+      [
+        ["listed", 0],
+        ["denied", 15 * day],
+      ],
+      undefined,
+      true,
+    ],
+    [
+      "has allowed its listing since",
+      [
+        ["denied", 0],
+        ["listed", 2],
+      ],
+      undefined,
+      false,
+    ],
   ])("is judged by the topic, which %s", async (_, steps, fault, isIncomplete) => {
     const stateStore = createMemoryStateStore();
     let now = 0;
