@@ -3,8 +3,10 @@ import {
   DeleteMessageCommand,
   ReceiveMessageCommand,
   SendMessageCommand,
+  TagQueueCommand,
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { connectAdmin } from "../../admin/connect.ts";
 import { connect } from "../../client/connect.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
@@ -126,4 +128,21 @@ test("adding and removing a link keeps a queue's URL and delivers each message o
   await waitForIdleNetwork(network, /-q-orders$/);
   await eu.close();
   expect([...polled, ...remoteBodies].toSorted()).toEqual(sent.toSorted());
+});
+
+test("the tag that a refusal prints forces the update", async () => {
+  for (const broker of ["eu", "us"] as const)
+    expect(await update(broker, withLink())).toBeUndefined();
+  const env = network.environmentFor("us-east-1");
+  const admin = await connectAdmin({ network: "test", broker: "us", env });
+  await eventually(async () => {
+    await network.tickNow("us");
+    return (await admin.listLinks({ broker: "us" })).items[0]?.state;
+  }).toBe("started");
+  const refusal = (await update("us", local)) ?? "";
+  const [, QueueUrl, key = "", value = ""] =
+    /--queue-url (\S+) --tags (\S+)=(\w+)$/.exec(refusal) ?? [];
+  const { sqs } = network.clientsFor("us-east-1");
+  await sqs.send(new TagQueueCommand({ QueueUrl, Tags: { [key]: value } }));
+  expect(await update("us", local)).toBeUndefined();
 });

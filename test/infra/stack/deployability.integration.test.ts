@@ -71,6 +71,14 @@ describe("a subscription to another account's topic", () => {
     expect(evaluate("sns:Publish")).not.toBe("allowed");
   });
 
+  test("may be listed by control's own policy", () => {
+    const jmsBridges = [{ ...bridge, source: { arn: foreignTopic } }];
+    const policy = resolveTemplate(aStack({ brokers: { us }, jmsBridges })).identityPolicy("control");
+    expect(policy).toContainEqual(
+      expect.objectContaining({ Action: "sns:ListSubscriptionsByTopic", Resource: foreignTopic }),
+    );
+  });
+
   test("needs no statement if the bridge assumes a role in that account", () => {
     const source = { arn: foreignTopic, roleArn: `arn:aws:iam::${euAccount}:role/reader` };
     const input = { network: "net", brokers: { us }, jmsBridges: [{ ...bridge, source }] };
