@@ -7,6 +7,7 @@ import { Refusal } from "../errors.ts";
 import { type NamedSubscription, readConsumerOptions } from "../jms/consumer-request.ts";
 import type { HeldMessage, Outcome, Rejection, Sink } from "../jms/consuming/held-message.ts";
 import type { ConnectionScope } from "../jms/scope.ts";
+import { InterruptedDrain } from "./interrupted-drain.ts";
 import type { Link } from "./link.ts";
 import { toAmqpMessage } from "./messages/to-amqp.ts";
 import type { AmqpScope, LinkHandler } from "./scope.ts";
@@ -39,6 +40,7 @@ export function serveConsumer(
   const request = { destination, selector: source.selector, noLocal: source.noLocal, subscription };
   /** For each unsettled message, the function that makes the link forget it. */
   const unsettled = new Map<HeldMessage, () => void>();
+  const drain = new InterruptedDrain(link, scope.interruptedDrains, () => consumer.resume());
   let isOpen = false;
   let hasSettled = false;
 
@@ -46,7 +48,7 @@ export function serveConsumer(
     { ...request, ...options },
     {
       get credit() {
-        return link.credit;
+        return drain.isAwaited ? 0 : link.credit;
       },
       get isPulling() {
         return link.isDraining;
@@ -55,6 +57,7 @@ export function serveConsumer(
       onOpen() {
         link.accept(answer);
         isOpen = true;
+        drain.noteFlow();
       },
       encode: createEncoder(scope),
       deliver,
@@ -115,8 +118,12 @@ export function serveConsumer(
   }
 
   return {
-    resume: () => consumer.resume(),
+    resume() {
+      drain.noteFlow();
+      consumer.resume();
+    },
     end(ending) {
+      drain.end(isQpidJms && consumer.usesTransactions && ending !== "detached");
       for (const forget of unsettled.values()) forget();
       unsettled.clear();
       if (ending === "detached") detach();

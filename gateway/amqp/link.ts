@@ -191,7 +191,12 @@ export class Link {
 
   /** The client wants its unused credit back. */
   get isDraining(): boolean {
-    return this.#phase === "open" && this.#link._draining && this.#link.credit > 0;
+    return this.#phase === "open" && this.hasUnansweredDrain;
+  }
+
+  /** Like `isDraining`, but it stays true when the link ends. */
+  get hasUnansweredDrain(): boolean {
+    return this.#link._draining && this.#link.credit > 0;
   }
 
   /** Call it before the answer to the attach is written. */

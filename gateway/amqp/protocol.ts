@@ -1,4 +1,5 @@
 import type { Connection, Container, EventContext, Session } from "rhea";
+import { RecentMap } from "../jms/consuming/recent-map.ts";
 import type { Service } from "../jms/service.ts";
 import type { Peer, Protocol } from "../server/protocol.ts";
 import { shortenName } from "../shorten-name.ts";
@@ -14,7 +15,10 @@ const offeredCapabilities = ["ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS
 type Links = Map<Link, LinkHandler>;
 
 export function createAmqpProtocol(service: Service): Protocol {
-  return createFrameProtocol((peer, connection) => serveConnection(service, peer, connection));
+  const interruptedDrains = new RecentMap<true>();
+  return createFrameProtocol((peer, amqp) =>
+    serveConnection(service, peer, amqp, interruptedDrains),
+  );
 }
 
 /** Checks logins and frames, and leaves each open connection to the listener. */
@@ -32,7 +36,7 @@ export function createFrameProtocol(onOpen: OpenListener): Protocol {
 }
 
 /** Keeps the links of one AMQP connection, and ends them with their session. */
-function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
+function serveConnection(service: Service, peer: Peer, amqp: Connection, interruptedDrains: AmqpScope["interruptedDrains"]): void {
   const { container_id: clientID, desired_capabilities: desired } = amqp.remote.open;
   const isQpidJms = amqp.properties?.product === "QpidJMS";
   const sessions = new Map<Session, Links>();
@@ -54,7 +58,7 @@ function serveConnection(service: Service, peer: Peer, amqp: Connection): void {
     const links: Links = new Map();
     sessions.set(session, links);
     serveSession(session, {
-      onAttach: (link) => attach({ connection, isQpidJms }, links, link),
+      onAttach: (link) => attach({ connection, isQpidJms, interruptedDrains }, links, link),
       onFlow() {
         for (const handler of sessions.get(session)?.values() ?? []) handler.resume?.();
       },

@@ -5,6 +5,8 @@ import type { Ending } from "../jms/scope.ts";
 export interface AmqpScope {
   readonly connection: ClientConnection;
   readonly isQpidJms: boolean;
+  /** Shared by all connections. See `InterruptedDrain`. */
+  readonly interruptedDrains: Map<string, true>;
 }
 
 /** `detached` means that the client has closed the link, its session or its connection. */
