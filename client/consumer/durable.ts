@@ -38,6 +38,8 @@ const responseTimeoutMs = 60_000;
  * subscriber that just closed can still appear to be active.
  */
 const inUseGraceMs = 10_000;
+/** A slow broker can need the whole grace period for its first answer. */
+const minRefusals = 5;
 const firstResendMs = 2_000;
 
 /** Validates the two names that identify an unshared durable subscription. */
@@ -100,6 +102,7 @@ export async function acquireDurable(
   if (isRemade && !spec.durable.transient) await approveRemoval(stateStore, existing);
   let admitted: ConsumerSpec | undefined;
   let sequenceNumber: number | undefined;
+  let refusalCount = 0;
   await waitUntil(async (elapsedMs) => {
     sequenceNumber ??= await announcer.announce();
     const stored = await connectionRows(stateStore).read(id);
@@ -109,7 +112,8 @@ export async function acquireDurable(
       admitted = stored.value.consumers.find((consumer) => consumer.id === spec.id);
       if (!rejection) return true;
       if (rejection.missingGrant) throw new SpanMqError(rejection.why, { code: "ACCESS_DENIED" });
-      if (elapsedMs >= inUseGraceMs) {
+      refusalCount += 1;
+      if (elapsedMs >= (refusalCount < minRefusals ? responseTimeoutMs : inUseGraceMs)) {
         const advice = await describeHolder(stateStore, spec.durable, rejection.why);
         throw new SpanMqError(rejection.why + advice, { code: "SUBSCRIPTION_IN_USE" });
       }

@@ -67,3 +67,35 @@ test("names the subscriber's host and the wait after a crash, if a subscription 
   for (const message of await Promise.all(failures))
     expect(message).toMatch(/in use by connection .* on worker-7 has ended .* three minutes/);
 });
+
+test.for([
+  { refusalCount: 2, result: "granted" },
+  { refusalCount: 9, result: "SUBSCRIPTION_IN_USE" },
+])("gets $result after $refusalCount refusals from a slow broker", async (row) => {
+  const net = await simulate({ network: "test", brokers: { a: { region: "us-east-1" } } });
+  const { config, stateStore } = net.broker("a");
+  const rows = connectionRows(stateStore);
+  vi.useFakeTimers({ now: net.now() });
+  let counter = 0;
+  async function answer() {
+    const refused = counter > row.refusalCount ? [] : [{ consumer: "c1", why: "it is taken" }];
+    await rows.write("me", { counter, refused, consumers: [] } as never, await rows.read("me"));
+  }
+  async function announce() {
+    setTimeout(answer, 11_000);
+    return ++counter;
+  }
+
+  const result = acquireDurable(
+    { id: "me", config, stateStore } as never,
+    { id: "c1", destination: "topic://news", durable } as never,
+    { announce, repeatIfOverdue() {} },
+    [],
+  ).then(
+    () => "granted",
+    ({ code }) => code,
+  );
+  await vi.advanceTimersByTimeAsync(70_000);
+
+  expect(await result).toBe(row.result);
+});
