@@ -36,7 +36,12 @@ export function createFrameProtocol(onOpen: OpenListener): Protocol {
 }
 
 /** Keeps the links of one AMQP connection, and ends them with their session. */
-function serveConnection(service: Service, peer: Peer, amqp: Connection, interruptedDrains: AmqpScope["interruptedDrains"]): void {
+function serveConnection(
+  service: Service,
+  peer: Peer,
+  amqp: Connection,
+  interruptedDrains: AmqpScope["interruptedDrains"],
+): void {
   const { container_id: clientID, desired_capabilities: desired } = amqp.remote.open;
   const isQpidJms = amqp.properties?.product === "QpidJMS";
   const sessions = new Map<Session, Links>();

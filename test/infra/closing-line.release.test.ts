@@ -46,6 +46,13 @@ describe("the summary line at the end of a test run", () => {
     expect(lines.slice(-2)).toEqual(["2 skipped: no AWS here", "1 passed, 0 failed, 2 skipped"]);
   });
 
+  test("names each failure and its error on one line", async () => {
+    const failing = 'test("fails", () => Promise.reject(new Error("one\\ntwo")));\n';
+    expect((await runOf(failing)).trimEnd().split("\n").at(-2)).toBe(
+      "failure: planted.test.ts > fails: one two",
+    );
+  });
+
   test.for([
     {
       rule: "passed, failed and skipped tests are counted",

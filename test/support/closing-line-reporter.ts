@@ -1,33 +1,57 @@
 import type { Reporter, TestModule } from "vitest/node";
 
-/** Counts errors in imports and hooks. They stop tests from running, so each is a failure. */
-function countErrorsOutsideTests(module: TestModule): number {
-  return (
-    module.errors().length +
-    [...module.children.allSuites()].reduce((sum, suite) => sum + suite.errors().length, 0)
-  );
+const maxErrorLength = 1_500;
+
+interface Failure {
+  readonly place: string;
+  readonly errors: readonly { readonly message?: string }[];
 }
 
 /**
- * Prints the reasons for skipped tests, then `N passed, N failed, N skipped` as the last line of
- * the run. A todo counts as skipped.
+ * Prints one line for each failure and for each reason to skip, then `N passed, N failed, N skipped`
+ * as the last line of the run. A todo counts as skipped.
  */
 export class ClosingLineReporter implements Reporter {
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
-    const reasons: string[] = [];
-    const count = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
-    for (const module of modules) {
-      count.failed += countErrorsOutsideTests(module);
-      for (const test of module.children.allTests()) {
-        const result = test.result();
-        count[result.state === "pending" ? "failed" : result.state] += 1;
-        if (result.state === "skipped" && result.note !== undefined) reasons.push(result.note);
-      }
-    }
-    for (const [reason, skipped] of Map.groupBy(reasons, (reason) => reason))
-      process.stdout.write(`${skipped.length} skipped: ${reason}\n`);
-    process.stdout.write(
-      `${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped\n`,
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: Failure["errors"]): void {
+    const results = modules.flatMap((module) =>
+      [...module.children.allTests()].map((test) => test.result()),
     );
+    const passed = results.filter(({ state }) => state === "passed");
+    const skipped = results.filter((result) => result.state === "skipped");
+    const failures = [
+      ...modules.flatMap(listFailures),
+      ...unhandledErrors.map((error) => ({ place: "outside any test", errors: [error] })),
+    ];
+    const reasons = skipped.flatMap(({ note }) => note ?? []);
+    const lines = [
+      ...failures.map(describeFailure),
+      ...[...Map.groupBy(reasons, (reason) => reason)].map(
+        ([reason, { length }]) => `${length} skipped: ${reason}`,
+      ),
+      `${passed.length} passed, ${failures.length} failed, ${skipped.length} skipped`,
+    ];
+    process.stdout.write(`${lines.join("\n")}\n`);
   }
+}
+
+/** Errors in imports and hooks stop tests from running, so each is a failure too. */
+function listFailures(module: TestModule): Failure[] {
+  const file = module.relativeModuleId;
+  const outsideTests = [module, ...module.children.allSuites()].flatMap((each) => each.errors());
+  const failedTests = [...module.children.allTests()].filter((test) =>
+    ["failed", "pending"].includes(test.result().state),
+  );
+  return [
+    ...outsideTests.map((error) => ({ place: file, errors: [error] })),
+    ...failedTests.map((test) => ({
+      place: `${file} > ${test.fullName}`,
+      errors: test.result().errors ?? [],
+    })),
+  ];
+}
+
+/** `.ci/run` repeats these lines at its end, because a CI log may keep only that part. */
+function describeFailure({ place, errors }: Failure): string {
+  const texts = errors.map(({ message = "" }) => message.slice(0, maxErrorLength));
+  return `failure: ${place}: ${texts.join("; ")}`.replaceAll(/\s+/g, " ");
 }
