@@ -73,7 +73,9 @@ describe("a subscription to another account's topic", () => {
 
   test("may be listed by control's own policy", () => {
     const jmsBridges = [{ ...bridge, source: { arn: foreignTopic } }];
-    const policy = resolveTemplate(aStack({ brokers: { us }, jmsBridges })).identityPolicy("control");
+    const policy = resolveTemplate(aStack({ brokers: { us }, jmsBridges })).identityPolicy(
+      "spanmq-net-us-control",
+    );
     expect(policy).toContainEqual(
       expect.objectContaining({ Action: "sns:ListSubscriptionsByTopic", Resource: foreignTopic }),
     );
