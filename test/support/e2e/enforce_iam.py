@@ -40,7 +40,19 @@ def describe_session(arn):
     }
 
 
+deleted_functions = set()
+
+
+def has_outlasted_function(caller):
+    """An invocation can outlast its function, and its stack deletes the role next."""
+    name = (caller or "").split("/")[-1]
+    existing = {key[-1] for key, _ in lambda_svc._functions.all_items()}
+    return name in deleted_functions - existing
+
+
 def record_denial(caller, action, resource, rows=None):
+    if has_outlasted_function(caller):
+        return
     name = describe_session(caller).get("aws:principalarn", caller).split("/")[-1]
     detail = f" ({', '.join(rows)})" if rows else ""
     with open(os.environ["DENIALS_FILE"], "a", encoding="utf-8") as file:
@@ -195,6 +207,8 @@ def keep_roles_after_refusal(original, kind, physical_id, properties, stack=None
     """CloudFormation keeps what a failed resource depends on. MiniStack would delete its roles."""
     if stack in refused_stacks and kind.startswith("AWS::IAM::"):
         return None
+    if kind == "AWS::Lambda::Function":
+        deleted_functions.add(physical_id)
     try:
         return original(kind, physical_id, properties, stack, logical_id)
     except Exception:
