@@ -33,15 +33,15 @@ export function readTextAttribute(attributes: NativeAttributes, name: string): s
   return attribute?.type === "String" ? attribute.value : undefined;
 }
 
-/** AWS rejects a whole message for one reserved name, empty value or illegal character. */
+/** AWS rejects a whole message for one reserved name, bad type, empty value or illegal character. */
 export function canBeNative(name: string, { type, value }: NativeAttribute): boolean {
   const isLegalName =
     name.length <= 256 &&
     /^(?!aws\.|amazon\.)[\w-]+(\.[\w-]+)*$/i.test(name) &&
     !isReservedName(name);
-  return (
-    isLegalName && /^(String|Number|Binary)(\.|$)/.test(type) && value !== "" && isXmlLegal(value)
-  );
+  const isLegalType =
+    type.length <= 256 && /^(String|Number|Binary)(\..|$)/.test(type) && isXmlLegal(type);
+  return isLegalName && isLegalType && value !== "" && isXmlLegal(value);
 }
 
 /** Whether the data type is `String`, with or without a custom label. */

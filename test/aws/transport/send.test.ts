@@ -19,6 +19,8 @@ interface PublishInput {
 
 const region = "eu-west-1";
 const url = "https://sqs.eu-west-1.amazonaws.com/000000000000/q";
+const topicArn = "arn:aws:sns:eu-west-1:000000000000:t";
+const loopback = { region, endpoint: "http://127.0.0.1:0", md5: false } as const;
 
 function numbered(n: number) {
   return Array.from({ length: n }, (_, i) => ({ wire: { body: `${i}`, attributes: {} } }));
@@ -114,11 +116,67 @@ describe("sending in batches", () => {
       },
     );
     const tooLarge = expect.objectContaining({ status: "rejected", cause: "too-large" });
-    expect(await publishToTopic(sns, "arn:aws:sns:eu-west-1:000000000000:t", numbered(3))).toEqual([
+    expect(await publishToTopic(sns, topicArn, numbered(3))).toEqual([
       accepted,
       tooLarge,
       accepted,
     ]);
+  });
+
+  describe.for([
+    { service: "SNS", code: "ParameterValueInvalid" },
+    { service: "SQS", code: "InvalidParameterValue" },
+  ])("when $service rejects a whole batch", ({ service, code }) => {
+    /** Sends ten FIFO groups. A call that has message 3 throws an error with these fields. */
+    async function send(fields: object) {
+      const calls: string[] = [];
+      const stored: string[] = [];
+      function answer(input: Partial<BatchInput & PublishInput>) {
+        const entries = input.Entries ?? input.PublishBatchRequestEntries ?? [];
+        const bodies = entries.map((entry) => ("Message" in entry ? entry.Message : entry.MessageBody));
+        calls.push(bodies.join(""));
+        if (bodies.includes("3")) throw Object.assign(new Error(), { $fault: "client" }, fields);
+        stored.push(...bodies);
+        return { Successful: entries };
+      }
+      const messages = numbered(10).map(({ wire }) => ({
+        wire,
+        order: { group: wire.body, deduplicationId: wire.body },
+      }));
+      const results =
+        service === "SNS"
+          ? await publishToTopic(stubClient(new SNSClient(loopback), answer), topicArn, messages)
+          : await sendToQueue(stubClient(new SQSClient(loopback), answer), url, messages);
+      return { calls, stored: stored.toSorted().join(""), results };
+    }
+
+    test("for one invalid message, the nine others arrive once", async () => {
+      const { stored, results } = await send({ name: code });
+      expect(stored).toBe("012456789");
+      const invalid = { status: "rejected", cause: "other" };
+      expect(results).toMatchObject(Array(10).fill(accepted).with(3, invalid));
+    });
+
+    test.for([
+      { reason: "throttling", fields: { name: "Throttling" } },
+      { reason: "a denial", fields: { name: "AccessDenied" } },
+      { reason: "a repeated call", fields: { name: code, $metadata: { attempts: 2 } } },
+    ])("after $reason, no message is sent again", async ({ fields }) => {
+      expect((await send(fields)).calls).toEqual(["0123456789"]);
+    });
+  });
+
+  test("keeps the first call's results if the retry of a failed entry is rejected", async () => {
+    const calls: number[] = [];
+    const sqs = stubClient(new SQSClient(loopback), ({ Entries }: BatchInput) => {
+      if (calls.push(Entries.length) > 1)
+        throw Object.assign(new Error(), { name: "InvalidParameterValue", $fault: "client" });
+      const Failed = [{ Id: "1", Code: "InternalError", SenderFault: false }];
+      return { Successful: Entries.slice(0, 1), Failed };
+    });
+    const answers = await sendToQueue(sqs, url, numbered(2), { entryRetries: 1 });
+    expect(answers.map(({ status }) => status)).toEqual(["accepted", "unknown"]);
+    expect(calls).toEqual([2, 1]);
   });
 
   test.for([
