@@ -1,6 +1,6 @@
 import type { SendResult } from "../ports/send.ts";
-import { type Audit, type Claim, missingClaimResult } from "./audit.ts";
-import type { Delivery } from "./deliver.ts";
+import { type Audit, type Claim, type ClaimResult, missingClaimResult } from "./audit.ts";
+import type { Delivery, DeliveryResult } from "./deliver.ts";
 
 export interface JointStrategy<P, D extends Delivery<P>> {
   readonly audit: Audit<P>;
@@ -45,10 +45,58 @@ export async function deliverTogether<P, D extends Delivery<P>>(
   }
   // If a claim was not granted, its row may exist, so the claims before it must stay.
   const mayRelease = status === "rejected" && claims.length === deliveries.length;
-  const kept = mayRelease ? await releaseInReverse(strategy, claims) : claims;
+  const kept = mayRelease ? await releaseInReverse(audit, claims) : claims;
   if (kept.length > 0)
     await audit.progress(kept.map(({ key, attempt, plan }) => ({ key, attempt, left: plan })));
   return { outcome: "unfinished", deliveries: deliveries.slice(0, kept.length) };
+}
+
+interface InTurnStrategy<P, D extends Delivery<P>>
+  extends Omit<JointStrategy<P, D>, "sendTogether"> {
+  /** Sends one message as planned, without an audit or a fallback. */
+  sendOne(delivery: D): Promise<DeliveryResult<P, D>>;
+}
+
+/**
+ * Claims consecutive messages of one FIFO group together, sends them one at a time, and settles
+ * them together. Returns the results of the leading messages. Only the last can be in doubt.
+ *
+ * It stops before a message whose claim is not granted or that the target rejects, and when time
+ * runs out. It releases the claims of the remaining messages, which the caller must deliver singly.
+ *
+ * Crash window: any of the claims can remain, even those of unsent messages. A takeover must not
+ * follow such a stored plan past an earlier message. The target gets each sent message again.
+ */
+export async function deliverInTurn<P, D extends Delivery<P>>(
+  { audit, attempt, sendOne, hasTimeLeft }: InTurnStrategy<P, D>,
+  deliveries: readonly D[],
+  now: number,
+): Promise<readonly DeliveryResult<P, D>[]> {
+  const claims = deliveries.map(({ key, owner, plan }, index) => ({
+    key,
+    owner,
+    plan,
+    attempt: `${attempt}.turn.${index}`,
+  }));
+  const answers = await audit.claim(claims, now);
+  const isHeld = claims.map((claim, index) => isGranted(claim, answers[index]));
+
+  const results: DeliveryResult<P, D>[] = [];
+  for (const [index, delivery] of deliveries.entries()) {
+    if (!isHeld[index]) break;
+    const result = await sendOne(delivery);
+    if (result.outcome === "retry" && result.sendResult.status === "rejected") break;
+    results.push(result);
+    if (result.outcome !== "delivered" || !hasTimeLeft()) break;
+  }
+
+  const delivered = claims.filter((_, index) => results[index]?.outcome === "delivered");
+  const settled = delivered.length > 0 ? await audit.settle(delivered, now) : [];
+  const unsent = claims.filter((_, index) => isHeld[index] && index >= results.length);
+  await releaseInReverse(audit, unsent);
+  return results.map((result, index) =>
+    result.outcome === "delivered" ? { ...result, settled: settled[index] === "settled" } : result,
+  );
 }
 
 /** Returns the granted claims. Stops at the first claim that is not granted. */
@@ -61,18 +109,22 @@ async function claimInOrder<P, D extends Delivery<P>>(
   for (const [index, { key, owner, plan }] of deliveries.entries()) {
     if (index > 0 && !hasTimeLeft()) break;
     const claim = { key, owner, plan, attempt: `${attempt}.joint.${index}` };
-    const [result = missingClaimResult] = await audit.claim([claim], now);
-    // The SDK repeats a call after losing the response, and then finds its own claim.
-    const isOwn = result.answer === "found" && result.record.attempt === claim.attempt;
-    if (result.answer !== "granted" && !isOwn) break;
+    const [result] = await audit.claim([claim], now);
+    if (!isGranted(claim, result)) break;
     granted.push(claim);
   }
   return granted;
 }
 
+/** The SDK repeats a call after losing the response, and then finds its own claim. */
+function isGranted<P>({ attempt }: Claim<P>, result: ClaimResult<P> = missingClaimResult): boolean {
+  if (result.answer === "found") return result.record.attempt === attempt;
+  return result.answer === "granted";
+}
+
 /** Returns the claims that may remain. Stops at the first release that fails. */
-async function releaseInReverse<P, D extends Delivery<P>>(
-  { audit }: JointStrategy<P, D>,
+async function releaseInReverse<P>(
+  audit: Audit<P>,
   claims: readonly Claim<P>[],
 ): Promise<readonly Claim<P>[]> {
   const kept = [...claims];

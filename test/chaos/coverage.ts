@@ -10,6 +10,7 @@ import {
   orderedCells,
 } from "./cells.ts";
 import { formatCoverageKey } from "./fault-injector.ts";
+import { localRunFaults } from "./network/run-coverage.ts";
 
 /** The number of runs needed to cover every possible combination of fault, port and path. */
 export const fullCoverageRuns = 5_000;
@@ -120,6 +121,9 @@ const faults: readonly (readonly [
   ["removed connector", ["deployment"], all],
   ["removed queue", ["deployment"], selectCells("direct")],
   ["native subscriber", ["topic"], topics],
+  ...Object.entries(localRunFaults).map(
+    ([fault, ports]) => [fault, ports, inMode(handoverCells, "audited")] as const,
+  ),
 
   [
     "crash",

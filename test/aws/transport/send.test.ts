@@ -133,7 +133,9 @@ describe("sending in batches", () => {
       const stored: string[] = [];
       function answer(input: Partial<BatchInput & PublishInput>) {
         const entries = input.Entries ?? input.PublishBatchRequestEntries ?? [];
-        const bodies = entries.map((entry) => ("Message" in entry ? entry.Message : entry.MessageBody));
+        const bodies = entries.map((entry) =>
+          "Message" in entry ? entry.Message : entry.MessageBody,
+        );
         calls.push(bodies.join(""));
         if (bodies.includes("3")) throw Object.assign(new Error(), { $fault: "client" }, fields);
         stored.push(...bodies);

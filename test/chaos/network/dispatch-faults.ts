@@ -17,6 +17,7 @@ import { trackTakeovers } from "../takeovers.ts";
 import type { FifoWindows } from "./fifo-windows.ts";
 import { getRecipient } from "./message-keys.ts";
 import { trackOpenWindows } from "./open-windows.ts";
+import { hasRunClaims, trackLocalRuns } from "./run-coverage.ts";
 import type { Sender } from "./types.ts";
 import { trackUnauditedRepeats } from "./unaudited-repeats.ts";
 
@@ -53,6 +54,12 @@ const entryFaults: Partial<Record<Port, readonly [name: string, EntryFault, rari
   progress: [["permanent failure", "fails", usual]],
   remove: [["partial failure", "rejected", usual]],
 };
+
+/** A claim that is not written leaves a gap before the run's later claims. */
+const runClaimFaults: (typeof entryFaults)["claim"] = [
+  ["response lost", "response lost", rare],
+  ["timeout", "fails", rare],
+];
 
 /**
  * Injects faults into dispatch invocations. `reached` tracks messages that a target accepted or may
@@ -130,12 +137,15 @@ export function createDispatchFaults(
 
 /** `onAbort` is called when a fault stops the invocation's work. */
 function createRandomSchedule(
-  injector: FaultInjector,
+  baseInjector: FaultInjector,
   work: "batch" | "pass",
   context: unknown,
   onAbort: () => void,
 ): FaultSchedule {
-  return ({ port, entries }) => {
+  const getInjector = trackLocalRuns(baseInjector);
+  return (call) => {
+    const { port, entries } = call;
+    const injector = getInjector(call);
     const batchRarity = port === "send" ? 2 * often : rare;
     const rarity = rarities[port] ?? (work === "pass" ? often : batchRarity);
     if (
@@ -147,10 +157,9 @@ function createRandomSchedule(
       return { before: "error" };
     }
     const isThrottled = port === "claim" && injector.tryInject("throttling", port, rare, entries);
+    const faults = port === "claim" && hasRunClaims(call) ? runClaimFaults : entryFaults[port];
     const drawFault = (entry: unknown): EntryFault | undefined =>
-      entryFaults[port]?.find(([name, , oneIn]) =>
-        injector.tryInject(name, port, oneIn, entry),
-      )?.[1];
+      faults?.find(([name, , oneIn]) => injector.tryInject(name, port, oneIn, entry))?.[1];
     return {
       entries: entries.map((entry) => (isThrottled ? "rejected" : drawFault(entry))),
       crashesAfter: (results) => {

@@ -1,3 +1,4 @@
+import { localRunFaults } from "../network/run-coverage.ts";
 import { incidentKinds } from "./incidents.ts";
 import { type Subject, subjects } from "./setup.ts";
 
@@ -45,7 +46,7 @@ const faults: Readonly<Record<string, readonly string[]>> = {
 };
 
 const situations: readonly string[] = [
-  ...Object.entries(faults).flatMap(([fault, ports]) => ports.map((port) => `${fault} × ${port}`)),
+  ...listFaults(faults),
   ...incidentKinds.flatMap((kind) => [
     `${kind}, and recovers`,
     `${kind}, and recovers after ten minutes`,
@@ -70,6 +71,7 @@ const situations: readonly string[] = [
 
 const situationsBySubject: Readonly<Record<Subject, readonly string[]>> = {
   queue: [
+    ...listFaults(localRunFaults),
     "target denies × queue",
     "standby is promoted",
     "promotion is reversed",
@@ -79,6 +81,12 @@ const situationsBySubject: Readonly<Record<Subject, readonly string[]>> = {
   ],
   topic: ["target denies × topic", "target denies × own-queue", "accepted × set-aside"],
 };
+
+function listFaults(portsByFault: typeof faults): readonly string[] {
+  return Object.entries(portsByFault).flatMap(([fault, ports]) =>
+    ports.map((port) => `${fault} × ${port}`),
+  );
+}
 
 /** `counts` has keys of the form `subject: situation`. */
 export function listNeverFired(counts: Readonly<Record<string, number>>): readonly string[] {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Audit } from "../../../core/delivery/audit.ts";
-import { deliverTogether } from "../../../core/delivery/deliver-together.ts";
+import { deliverInTurn, deliverTogether } from "../../../core/delivery/deliver-together.ts";
 import type { SendResult } from "../../../core/ports/send.ts";
 import { accepted, inDoubt, rejected } from "../../support/dispatch-harness.ts";
 import { createMemoryAudit } from "../../support/memory/audit.ts";
@@ -127,3 +127,48 @@ test.for<Case>([
 function joinKeys(deliveries: readonly { readonly key: string }[]): string {
   return deliveries.map(({ key }) => key).join("");
 }
+
+test.for([
+  { rule: "settles every message", sent: "abc", claims: "done done done" },
+  { rule: "stops before a duplicate", done: "b", sent: "a", claims: "done done -" },
+  {
+    rule: "recognizes claims that the SDK repeated",
+    isRepeated: true,
+    sent: "abc",
+    claims: "done done done",
+  },
+  { rule: "reports a failed settle", unsettled: "b", sent: "abc", claims: "done claimed done" },
+])("deliverInTurn $rule", async ({ done, isRepeated, unsettled, sent, claims }) => {
+  const store = createMemoryAudit<string>();
+  if (done) await store.settle([{ key: done }], 0);
+  const audit: Audit<string> = {
+    ...store,
+    claim: async (all, now) => {
+      if (isRepeated) await store.claim(all, now);
+      return store.claim(all, now);
+    },
+    settle: async (all, now) => {
+      await store.settle(
+        all.filter(({ key }) => key !== unsettled),
+        now,
+      );
+      return all.map(({ key }) => (key === unsettled ? "unsettled" : "settled"));
+    },
+  };
+  const deliveries = [..."abc"].map((key) => ({ key, owner: key, plan: "send" }));
+  const delivered = { outcome: "delivered", sendResult: accepted, takenOver: false } as const;
+  const results = await deliverInTurn(
+    {
+      audit,
+      attempt: "attempt",
+      hasTimeLeft: () => true,
+      sendOne: async (delivery) => ({ ...delivered, delivery, settled: true }),
+    },
+    deliveries,
+    0,
+  );
+  expect(results).toMatchObject(
+    [...sent].map((key) => ({ delivery: { key }, settled: key !== unsettled })),
+  );
+  expect(deliveries.map(({ key }) => store.records.get(key)?.state ?? "-").join(" ")).toBe(claims);
+});

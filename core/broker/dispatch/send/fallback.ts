@@ -1,5 +1,6 @@
 import type { NetworkConnector } from "../../../config/broker-config.ts";
 import type { Rejection } from "../../../delivery/rejection.ts";
+import { isFifo } from "../../../destination/fifo.ts";
 import type { ParkReason, Plan, Subscriber } from "../../../routing/plan.ts";
 import type { DeliveryOptions, MessageDelivery } from "../../messages/types.ts";
 
@@ -61,7 +62,9 @@ export function parkDelivery(
 
 /**
  * Chooses the plan after taking over another handler's unfinished claim. The stored plan normally
- * wins, because its target may already have the message. There are three exceptions:
+ * wins, because its target may already have the message. There are four exceptions:
+ * - The target was a FIFO queue, and messages are now set aside for it. The fresh plan is used,
+ *   because a run claims a message before the earlier ones have reached that queue.
  * - The target was the inbox of a connection that has ended. The fresh plan is used.
  * - The link is being removed. The message is parked, so that the removal waits for it.
  * - The link no longer exists. The fresh plan is used, and a fan-out omits the link.
@@ -74,6 +77,7 @@ export function choosePlanAfterTakeover(
   connectors: readonly NetworkConnector[],
 ): Plan {
   if (freshPlan.reason === "reply-queue-gone") return freshPlan;
+  if (freshPlan.setAside && isFifoQueueSend(storedPlan)) return freshPlan;
   if (storedPlan.action === "fan-out") {
     const isGone = (target: Subscriber): boolean =>
       target.to === "link" && !connectors.some(({ link }) => link === target.link);
@@ -86,4 +90,9 @@ export function choosePlanAfterTakeover(
   return connector.removed
     ? { action: "park", link, destination: storedPlan.destination, reason: "link-removed" }
     : storedPlan;
+}
+
+/** True if the plan sends to a FIFO destination's own queue at this broker. */
+export function isFifoQueueSend(plan: Plan): boolean {
+  return plan.action === "send" && plan.target.to === "queue" && isFifo(plan.target.destination);
 }

@@ -20,6 +20,7 @@ import { findSetAsideEntry } from "../../set-aside/targets.ts";
 import { planFeedRoutes } from "../plan/feed.ts";
 import { planRoutes } from "../plan/planner.ts";
 import { type DeliveryPorts, deliverMessages } from "./deliver.ts";
+import { deliverLocalRun } from "./local-run.ts";
 import { deliverPack } from "./pack.ts";
 
 /*
@@ -75,9 +76,9 @@ function listRunCandidates(
 }
 
 /**
- * Delivers a run in order, in packs where possible. Returns the results of the messages that it
- * started. It stops after a message that did not reach its target, because the plans of the others
- * were made without knowing that they must wait behind it.
+ * Delivers a run in order, with shared audit calls or in packs where possible. Returns the results
+ * of the messages that it started. It stops after a message that did not reach its target, because
+ * the plans of the others were made without knowing that they must wait behind it.
  */
 export async function deliverRun(
   ports: DeliveryPorts,
@@ -87,15 +88,15 @@ export async function deliverRun(
   hasTimeLeft: () => boolean,
 ): Promise<readonly MessageDeliveryResult[]> {
   invariant?.(run.every(requiresSend), "a run skips no message");
-  const results: MessageDeliveryResult[] = [];
+  const results = [...(await deliverLocalRun(ports, options, run, now, hasTimeLeft))];
   const wentAsPlanned = (result: MessageDeliveryResult, index: number): boolean =>
     isComplete(result) && result.delivery.plan === run[index]?.plan;
   while (results.length < run.length) {
+    if (results.length > 0 && (!results.every(wentAsPlanned) || !hasTimeLeft())) break;
     const remaining = run.slice(results.length);
     const packed = await deliverPack(ports, options, remaining, now, hasTimeLeft);
     if (packed.length > 0) results.push(...packed);
     else results.push(...(await deliverMessages(ports, options, remaining.slice(0, 1), now)));
-    if (!results.every(wentAsPlanned) || !hasTimeLeft()) break;
   }
   return results;
 }

@@ -110,7 +110,10 @@ describe("a message encoded by a broker", () => {
     { rule: "a type that SQS doesn't know", attribute: { type: "Date", value: "1" } },
     { rule: "a type with an empty label", attribute: { type: "String.", value: "1" } },
     { rule: "an illegal character in its type", attribute: { type: "String.\0", value: "1" } },
-    { rule: "a type that is too long", attribute: { type: "Number.".padEnd(257, "x"), value: "1" } },
+    {
+      rule: "a type that is too long",
+      attribute: { type: "Number.".padEnd(257, "x"), value: "1" },
+    },
     {
       rule: "a name reserved by AWS",
       name: "AWS.TraceId",
