@@ -113,10 +113,17 @@ function selectCode(stack: Stack, entry: string): NodejsFunctionProps {
  * Resolving through the stack also covers tokens from the app's own copy of the CDK.
  */
 export function formatArnForNag(stack: Stack, arn: string): string {
-  const resolved: string | { "Fn::Join": [string, (string | { Ref: string })[]] } =
-    stack.resolve(arn);
+  const resolved: string | { "Fn::Join": [string, ArnPart[]] } = stack.resolve(arn);
   const parts = typeof resolved === "string" ? [resolved] : resolved["Fn::Join"][1];
-  return parts.map((part) => (typeof part === "string" ? part : `<${part.Ref}>`)).join("");
+  return parts.map(formatPartForNag).join("");
+}
+
+/** The name of the CDK's asset bucket is an `Fn::Sub`. */
+type ArnPart = string | { Ref: string } | { "Fn::Sub": string };
+
+function formatPartForNag(part: ArnPart): string {
+  if (typeof part === "string") return part;
+  return "Fn::Sub" in part ? part["Fn::Sub"].replaceAll(/\$\{(.*?)\}/g, "<$1>") : `<${part.Ref}>`;
 }
 
 function explainWildcard(wildcard: string): string {

@@ -45,8 +45,6 @@ const cpuUnitsPerCore = 1_024;
 export function createAlarms(parent: Construct, watched: Watched): Alarm[] {
   const { service, targets, logGroup, desiredCount, cpu } = watched;
   const scope = new Construct(parent, "Alarms");
-  // Otherwise the first deployment would report that no task is healthy.
-  scope.node.addDependency(service);
 
   function addAlarm(id: string, problem: string, props: AlarmProps): Alarm {
     return new Alarm(scope, id, {
@@ -68,15 +66,22 @@ export function createAlarms(parent: Construct, watched: Watched): Alarm[] {
   const { FilterPattern } = logs;
   const isError = errorCodes.map((code) => FilterPattern.stringValue("$.code", "=", code));
   const busiestTask = { statistic: Stats.MAXIMUM, period };
-  return [
-    addAlarm("HealthyTasks", `has had fewer than ${desiredCount} healthy tasks for 5 minutes`, {
+  const healthyTasks = addAlarm(
+    "HealthyTasks",
+    `has had fewer than ${desiredCount} healthy tasks for 5 minutes`,
+    {
       metric: targets.metrics.healthyHostCount({ statistic: Stats.MINIMUM, period }),
       comparisonOperator: ComparisonOperator.LESS_THAN_THRESHOLD,
       threshold: desiredCount,
       evaluationPeriods: 5,
       // A target group without targets publishes nothing.
       treatMissingData: TreatMissingData.BREACHING,
-    }),
+    },
+  );
+  // Otherwise the first deployment would report that no task is healthy.
+  healthyTasks.node.addDependency(service);
+  return [
+    healthyTasks,
     addAlarm("Memory", "is short of memory: raise memoryLimitMiB", {
       metric: service.metricMemoryUtilization(busiestTask),
       threshold: busyPercent,

@@ -40,14 +40,14 @@ const defaultTaskCount = 2;
  *
  * @example
  * const gateway = new GatewayService(stack, "Gateway", {
- *   broker: us,
+ *   broker,
  *   vpc,
  *   certificate,
  *   domainName: "mq.example.com",
- *   users: secret,
+ *   users,
  *   destinations: ["orders.>", "topic://prices.>"],
  * });
- * gateway.connections.allowDefaultPortFrom(service);
+ * gateway.connections.allowDefaultPortFrom(application);
  */
 export class GatewayService extends Construct implements ec2.IConnectable, IGrantable {
   /** Who can reach the load balancer. The default port is OpenWire's, 61617. */

@@ -91,13 +91,16 @@ test("the synthesised tasks lose nothing when one is stopped and one is killed",
     const startedAt = Date.now();
     task.child.kill(signal);
     await task.exited;
+    const exitMs = Date.now() - startedAt;
     // Until its health check fails, the balancer keeps trying the task.
     await sending;
+    const sendMs = Date.now() - startedAt;
     targets.splice(targets.indexOf(task), 1);
     await expectAllHandled();
     const repeatCount = (await listHandled()).length - new Set(await listHandled()).size;
     await annotate(
-      `${signal}: all ${sent.length} handled after ${Date.now() - startedAt} ms, ${repeatCount} repeats so far`,
+      `${signal}: exited after ${exitMs} ms, sent after ${sendMs} ms, and all ${sent.length} ` +
+        `handled after ${Date.now() - startedAt} ms, with ${repeatCount} repeats so far`,
     );
     const { reply } = await producer.sendAndReceive("quotes", { kind: "text", body: "tea" });
     expect(reply).toMatchObject({ body: "quote for tea" });

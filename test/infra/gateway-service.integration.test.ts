@@ -195,7 +195,7 @@ test("warns that atomic commits need the audit", () => {
   expect(listAnnotations(build({ atomicCommits: false }, settings).stack, "warning")).toEqual([]);
 });
 
-test("applies the broker's deployment settings, and satisfies cdk-nag", () => {
+test("applies the broker's deployment settings", () => {
   const deployment = {
     alarmTopic: "pager",
     encryptionKey: keyArn,
@@ -203,7 +203,7 @@ test("applies the broker's deployment settings, and satisfies cdk-nag", () => {
     logRetentionDays: 7,
     tags: { team: "shop" },
   };
-  const { stack } = build({}, { deployment, largeMessages: true });
+  const { stack } = build({}, { deployment });
   const { list } = describeStack(stack);
   const topic = [`arn:aws:sns:us-east-1:${usAccount}:pager`];
   expect(list("CloudWatch::Alarm")).toMatchObject(
@@ -216,6 +216,13 @@ test("applies the broker's deployment settings, and satisfies cdk-nag", () => {
       PermissionsBoundary: `arn:aws:iam::${usAccount}:policy/boundary`,
       Tags: [{ Key: "team", Value: "shop" }],
     }),
+  );
+});
+
+test.for([usAccount, undefined])("satisfies cdk-nag in the account %s", (account) => {
+  const { stack } = build(
+    {},
+    { account, largeMessages: true, deployment: { encryptionKey: keyArn } },
   );
   expect(new AwsSolutionsChecks(stack.node.root).validateScope(stack).violations).toEqual([]);
 });

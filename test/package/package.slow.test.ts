@@ -234,6 +234,17 @@ describe("that project with the CDK", () => {
     }
   });
 
+  test("synthesises a gateway whose bundle runs without node_modules", async () => {
+    project.addProgram("gateway-app.cjs");
+    await project.run(["node", "gateway-app.cjs", "../gateway-assembly"]);
+    const assembly = new Project(join(workspace, "gateway-assembly"));
+    // The task's role can read only assets with this extension.
+    const [bundle = ""] = globSync("asset.*.mjs", { cwd: assembly.folder });
+    expect(assembly.read("Messaging.template.json")).toContain(bundle.replace("asset.", "/"));
+    const help = await assembly.run([process.execPath, bundle, "gateway", "--help"]);
+    expect(help).toContain("--openwire-port");
+  });
+
   test("spanmq local replicates both ways between a plain-SDK process and a client process", async () => {
     project.addProgram("plain-sdk.mjs");
     project.addProgram("client.mjs");
