@@ -55,7 +55,10 @@ export const limits = {
   throttledCatchUpPerSecond: { goal: 2_000, floor: 1_000 },
   /** A quiet queue's p99 during a topic's burst on the same link, relative to its usual p99. */
   quietQueueRatio: { goal: 2, floor: 2 },
+  /** One group of a FIFO topic. */
   fifoGroupPerSecond: { goal: 35, floor: 35 },
+  /** One group of a FIFO queue. The goal is 1.6 times the rate of version 0.6 within a broker. */
+  fifoQueueGroupPerSecond: { goal: 59, floor: 50 },
   busyQueuePerSecond: { goal: 10_000, floor: 10_000 },
   /** One backlog counter update per batch. */
   backlogWrites: { goal: 0.1, floor: 0.1 },

@@ -29,19 +29,20 @@ export async function modelHome(count: number): Promise<Figure[]> {
   const run = (configuration: NetworkInput, placement: Placement): Promise<Result> =>
     runOnModelNetwork((network) => sendGroup(network, placement, count), { configuration });
   const figures: Figure[] = [];
-  for (const [subject, placement, target] of [
-    [
-      "from the home to a remote consumer",
-      { producer: "us", consumer: "eu" },
-      { atLeast: limits.fifoGroupPerSecond },
-    ],
-    ["from a remote producer to the home", { producer: "eu", consumer: "us" }, {}],
-    ["within the home", { producer: "us", consumer: "us" }, {}],
+  for (const [subject, placement] of [
+    ["from the home to a remote consumer", { producer: "us", consumer: "eu" }],
+    ["from a remote producer to the home", { producer: "eu", consumer: "us" }],
+    ["within the home", { producer: "us", consumer: "us" }],
   ] as const) {
     const homed = await run(withHome, placement);
     const plain = await run(withoutHome, placement);
     figures.push(
-      { what: `one FIFO group ${subject}`, value: homed.perSecond, unit: "messages/s", ...target },
+      {
+        what: `one FIFO group ${subject}`,
+        value: homed.perSecond,
+        unit: "messages/s",
+        atLeast: limits.fifoQueueGroupPerSecond,
+      },
       {
         what: `table calls for ${count} messages ${subject}, without a home`,
         value: plain.tableCalls,

@@ -101,7 +101,7 @@ async function sendFifoGroup({ cloud }: ModelNetwork, count: number): Promise<Fi
       what: "one FIFO group over a link",
       value: getArrivalRate(arrivals),
       unit: "messages/s",
-      atLeast: limits.fifoGroupPerSecond,
+      atLeast: limits.fifoQueueGroupPerSecond,
     },
   ];
 }

@@ -9,7 +9,7 @@ import {
   verifyDelivery,
 } from "../../bench/model/traffic.ts";
 
-test("one FIFO group crosses a link at its target rate in the model", async () => {
+test("one FIFO group crosses a link above the floor for its rate in the model", async () => {
   expect(listMissedFigures(await scenarios.fifo(200))).toEqual([]);
 });
 

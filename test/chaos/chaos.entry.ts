@@ -25,7 +25,7 @@ test/chaos/windows.ts lists the permitted causes of duplicates.
 
 Prints a JSON report. Exits with code 1 if an invariant is violated. With at least ${fullCoverageRuns}
 runs, also exits with code 1 if an expected combination of fault,
-port and path never occurred. FIFO packs and handovers must occur within ${fifoCoverageRuns} runs.
+port and path never occurred. FIFO packs, local runs and handovers must occur within ${fifoCoverageRuns} runs.
 
 A handover scenario moves the groups of a FIFO queue between consumers. Where order is promised,
 any reordering violates an invariant. The report's "order" counts the other runs that reordered.

@@ -178,11 +178,14 @@ function listRows(table: typeof faults): readonly string[] {
 
 export const expectedRows = listRows(faults);
 
-/** The number of runs in which FIFO packs and handovers must have occurred. */
+/** The number of runs in which FIFO packs, faults in local runs and handovers must have occurred. */
 export const fifoCoverageRuns = 200;
 export const expectedFifoRows = listRows([
   ["handover", ["one broker", "across a link"], handoverCells],
-  // Only audited messages are packed.
+  // Only audited messages are packed, or claimed together.
+  ["crash", ["run's claim"], inMode(handoverCells, "audited")],
+  ["throttling", ["run's send"], inMode(handoverCells, "audited")],
+  ["permanent failure", ["run's settle"], inMode(handoverCells, "audited")],
   ["pack accepted", ["batch", "pass"], inMode(handoverCells, "audited")],
   ["pack in doubt", ["batch"], inMode(handoverCells, "audited")],
   ["pack accepted", ["batch"], inMode(selectCells("fifo-topic"), "audited")],
