@@ -39,7 +39,8 @@ async function runOnTarget(
   target: Target,
   options: BatchOptions,
 ): Promise<Result[]> {
-  const deadLetterUrl = `tcp://127.0.0.1:${target.ports["activemq-client"][0]}`;
+  const [port] = target.listPorts({ client: "activemq-client", hasAtomicCommits: false });
+  const deadLetterUrl = `tcp://127.0.0.1:${port}`;
   const flags = [...quickStartFlags, "-Xmx256m"];
   const java = await startJava(
     "ProgramRunner",

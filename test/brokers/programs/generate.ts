@@ -40,6 +40,8 @@ export function generateProgram(seed: number): Program {
     gatewayCount: picks.upTo("gateways", 2),
     maxRedeliveries: picks.pick("limit", [0, 1, 2, 6, 6]),
     hasRedeliveryPolicy: picks.chance("policy", 0.3),
+    // It takes no pick, so that it leaves each seed's steps alone.
+    hasAtomicCommits: seed % 4 < 2,
   };
   const destinations = ["a", "b"].slice(0, picks.upTo("destinations", 2)).map((name) => {
     const kind = picks.pick("kind", ["queue", "queue", "queue", "ordered", "topic", "topic"]);

@@ -43,7 +43,7 @@ export interface Subscription {
 }
 
 /** A send or a delivery, and what the application was told about it. */
-interface Work {
+export interface Work {
   readonly index: number;
   readonly message: string;
   readonly session: Session;
@@ -238,6 +238,11 @@ export class Ledger {
     for (const work of [...this.sends, ...this.deliveries])
       if (work.outcome === "open" && covers(work)) Object.assign(work, decision);
   }
+}
+
+/** Whether it keeps messages while it has no consumer. */
+export function isLasting({ destination, consumers }: Subscription): boolean {
+  return !isTopic(destination) || consumers[0]?.step.durableName !== undefined;
 }
 
 export function wasCut(

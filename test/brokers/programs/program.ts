@@ -12,6 +12,8 @@ export interface Settings {
   /** The limit of every client, and of the destinations' redelivery policy if they have one. */
   readonly maxRedeliveries: number;
   readonly hasRedeliveryPolicy: boolean;
+  /** Its gateways have a transaction table, and the rules then demand whole commits. */
+  readonly hasAtomicCommits: boolean;
 }
 
 /** One thread runs the steps in order, while the listeners run on their own threads. */

@@ -44,6 +44,7 @@ function check(setup: Setup, events: readonly HistoryEvent[], rules = jmsRules):
     gatewayCount: 1,
     maxRedeliveries: 1,
     hasRedeliveryPolicy: false,
+    hasAtomicCommits: false,
     destinations: ["queue.a"],
     ...settings,
   } as const;
@@ -136,6 +137,25 @@ describe("the rules", () => {
     ["error", "an exception without a cut", {}, [{ ...send, error }]],
   ])("report %s for %s", ([rule, , setup, events]) => {
     expect(check(setup, events)).toEqual([rule]);
+  });
+
+  const output = { ...send, message: "out" } as const;
+  const deliverOutput = { ...deliver(), message: "out" } as const;
+  const interrupted = [send, commit, deliver(), output, cut, { ...commit, error }, drain] as const;
+
+  test.for<[string, string[], HistoryEvent[]]>([
+    ["whose output arrives", [], [...interrupted, deliverOutput, commit]],
+    ["whose input returns", [], [...interrupted, deliver(2), commit]],
+    ["that does both", ["atomicity"], [...interrupted, deliverOutput, deliver(2), commit]],
+    ["that does neither", ["loss"], [...interrupted]],
+    [
+      "that sends one of two messages",
+      ["loss"],
+      [send, output, cut, { ...commit, error }, drain, deliver(), commit],
+    ],
+  ])("judge a commit in doubt %s, if commits are atomic", ([, broken, events]) => {
+    expect(check({ ...transacted, hasAtomicCommits: true }, events)).toEqual(broken);
+    expect(check(transacted, events)).toEqual([]);
   });
 
   test("let only Qpid JMS repeat a send when it reconnects", () => {

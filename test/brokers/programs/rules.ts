@@ -1,3 +1,4 @@
+import { findRepeatedInputs, inferOutcome } from "./atomicity.ts";
 import {
   findEarlyDeadLetters,
   findHighCounts,
@@ -8,11 +9,13 @@ import {
 import {
   type Consumer,
   dropsFailures,
+  isLasting,
   type Ledger,
   mayRepeat,
   type Sent,
   type Session,
   type Subscription,
+  type Work,
   wasCut,
 } from "./ledger.ts";
 import { type HistoryEvent, isTopic } from "./program.ts";
@@ -30,6 +33,7 @@ export const jmsRules: Readonly<Record<string, Rule>> = {
   stall: findStalls,
   "rolled-back send": findRolledBackSends,
   repeat: findRepeats,
+  atomicity: findRepeatedInputs,
   "delivery count": (ledger) => findHighCounts(ledger, getActiveMqMaxCount),
   "dead letter": (ledger) => findEarlyDeadLetters(ledger, getActiveMqMaxCount),
   error: findErrors,
@@ -56,10 +60,21 @@ export function listOwed(
   subscription: Subscription,
   beforeIndex = Number.POSITIVE_INFINITY,
 ): string[] {
+  const judge = createJudge(ledger, subscription, beforeIndex);
   return ledger.sends
-    .filter((sent) => isPromised(sent) && isFor(sent, subscription))
+    .filter((sent) => isPromised({ ...sent, outcome: judge(sent) }) && isFor(sent, subscription))
     .map(({ message }) => message)
     .filter((message) => !isFinished(ledger, message, subscription, beforeIndex));
+}
+
+/** Only the final readers can show what became of a commit in doubt, and only in what lasts. */
+function createJudge(
+  ledger: Ledger,
+  subscription: Subscription,
+  beforeIndex: number,
+): (work: Work) => Work["outcome"] {
+  const canInfer = ledger.drainIndex < beforeIndex && isLasting(subscription);
+  return (work) => (canInfer ? inferOutcome(ledger, work) : work.outcome);
 }
 
 function isFinished(
@@ -71,7 +86,7 @@ function isFinished(
   const outcomes = ledger
     .listDeliveries(message, subscription)
     .filter(({ index }) => index < beforeIndex)
-    .map(({ outcome }) => outcome);
+    .map(createJudge(ledger, subscription, beforeIndex));
   if (outcomes.includes("confirmed") || outcomes.includes("in-doubt")) return true;
   // ActiveMQ drops an ordinary subscriber's message at the limit, without a dead letter.
   if (!isLasting(subscription) && outcomes.length > ledger.program.maxRedeliveries) return true;
@@ -102,11 +117,6 @@ function hasStalledItself(ledger: Ledger, consumer: Consumer): boolean {
     (delivery) => delivery.consumer === consumer && delivery.outcome === "in-doubt",
   );
   return dropped.length > consumer.session.connection.step.prefetch / 2;
-}
-
-/** Whether it keeps messages while it has no consumer. */
-export function isLasting({ destination, consumers }: Subscription): boolean {
-  return !isTopic(destination) || consumers[0]?.step.durableName !== undefined;
 }
 
 /** A confirmed send is consumed or dead-lettered in the end. */

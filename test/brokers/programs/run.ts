@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Gate, startGate } from "../support/gate.ts";
 import type { JavaProcess } from "../support/java.ts";
-import { type Consumer, Ledger, type Session, type Subscription } from "./ledger.ts";
+import { type Consumer, isLasting, Ledger, type Session, type Subscription } from "./ledger.ts";
 import {
   type Connect,
   getProgramName,
@@ -10,7 +10,7 @@ import {
   type Program,
   type Step,
 } from "./program.ts";
-import { isLasting, isServed, listOwed } from "./rules.ts";
+import { isServed, listOwed } from "./rules.ts";
 import type { Target } from "./targets.ts";
 import { formatUrl } from "./url.ts";
 
@@ -175,8 +175,8 @@ export class ProgramRun {
 
   /** A connection that will be cut passes through a proxy. `failover:` moves to the other gateway. */
   async #createUrl(step: Connect): Promise<string> {
-    const { client, gatewayCount, steps } = this.#program;
-    const all = this.#target.ports[client];
+    const { gatewayCount, steps } = this.#program;
+    const all = this.#target.listPorts(this.#program);
     let ports = Array.from(
       { length: step.usesFailover ? gatewayCount : 1 },
       (_, offset) => all[(step.gateway + offset) % all.length] as number,

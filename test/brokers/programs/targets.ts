@@ -12,8 +12,8 @@ const maxControlBacklog = 3;
 export interface Target {
   readonly gatewayCount: number;
   readonly rules: typeof jmsRules;
-  /** For each client, the port of each gateway. */
-  readonly ports: Readonly<Record<Program["client"], readonly number[]>>;
+  /** Returns the port of each gateway that serves such a program. */
+  listPorts(program: Pick<Program, "client" | "hasAtomicCommits">): readonly number[];
   /** What the gateways have logged. */
   readonly problems: readonly string[];
   /** Resolves when the broker can take another consumer. */
@@ -25,11 +25,17 @@ export const targets = { activemq: startActiveMq, gateway: startGateways };
 
 async function startActiveMq(): Promise<Target> {
   const { jmsPort, amqpPort, stop } = await startBroker("classic");
-  const ports = { "activemq-client": [jmsPort], "qpid-jms": [amqpPort] };
-  return { gatewayCount: 0, rules: jmsRules, ports, problems: [], catchUp: async () => {}, stop };
+  return {
+    gatewayCount: 0,
+    rules: jmsRules,
+    listPorts: ({ client }) => [client === "qpid-jms" ? amqpPort : jmsPort],
+    problems: [],
+    catchUp: async () => {},
+    stop,
+  };
 }
 
-/** Starts two gateways of one broker, which declares the destinations of these programs. */
+/** Starts a broker with these programs' destinations, two plain gateways, and two with a table. */
 async function startGateways(programs: readonly Program[]): Promise<Target> {
   const declared = programs.flatMap(listNames);
   const us = {
@@ -39,11 +45,11 @@ async function startGateways(programs: readonly Program[]): Promise<Target> {
     topics: declared.filter((name) => name.startsWith("topic.")),
     destinationPolicies: programs.flatMap(listPolicies),
   };
-  const network = await startNetwork({ network: "programs", brokers: { us } });
+  const network = await startNetwork({ network: "programs", brokers: { us } }, { onceTable: "once" });
   await network.waitForRouting();
   const problems: string[] = [];
   const gateways = await Promise.all(
-    [0, 1].map((index) =>
+    [undefined, undefined, "once", "once"].map((transactionTable, index) =>
       createGateway({
         network: "programs",
         broker: "us",
@@ -51,18 +57,19 @@ async function startGateways(programs: readonly Program[]): Promise<Target> {
         port: 0,
         openwirePort: 0,
         fifo: ["queue://ordered.>"],
+        transactionTable,
         drainTimeoutMs: 0,
         onProblem: ({ message }) => problems.push(`gateway ${index}: ${message}`),
       }),
     ),
   );
   return {
-    gatewayCount: gateways.length,
+    gatewayCount: 2,
     rules: gatewayRules,
-    ports: {
-      "activemq-client": gateways.map(({ openwirePort }) => openwirePort ?? 0),
-      "qpid-jms": gateways.map(({ port }) => port),
-    },
+    listPorts: ({ client, hasAtomicCommits }) =>
+      (hasAtomicCommits ? gateways.slice(2) : gateways.slice(0, 2)).map(
+        ({ port, openwirePort = 0 }) => (client === "qpid-jms" ? port : openwirePort),
+      ),
     problems,
     catchUp: await watchControlQueue(network.clientsFor(us.region).sqs),
     async stop() {

@@ -18,6 +18,7 @@ export function formatTrace(
     gatewayCount,
     maxRedeliveries,
     hasRedeliveryPolicy,
+    hasAtomicCommits: program.hasAtomicCommits,
     loadAverage: Math.round(loadavg()[0] ?? 0),
   };
   return [
