@@ -60,13 +60,18 @@ function toEntries(transfers: readonly Transfer[]): string[] {
 
 /** Starts a gateway process behind a proxy, which sends it SIGKILL at a chosen AWS call. */
 async function startDoomedGateway(env: Readonly<Record<string, string>>) {
-  let trap: { step: Step; skips: number; onKilled(): void } | undefined;
+  let trap: { step: Step; skips: number; isArmed: boolean; onKilled(): void } | undefined;
   let isDead = false;
   const proxy = createFaultProxy({
     seed: 0,
     async middleware(call, next) {
       if (isDead) return "lost";
-      if (!trap?.step.matches(call) || trap.skips-- > 0) return next(call);
+      if (!trap?.isArmed || !trap.step.matches(call) || trap.skips-- > 0) {
+        const outcome = await next(call);
+        // Until the commit's write, a matching call belongs to a sweep.
+        if (trap && isWrite(call)) trap.isArmed = true;
+        return outcome;
+      }
       const { step, onKilled } = trap;
       trap = undefined;
       isDead = true;
@@ -94,7 +99,7 @@ async function startDoomedGateway(env: Readonly<Record<string, string>>) {
     /** Resolves when the gateway has died at the step, and its successor listens. */
     async killAt(step: Step): Promise<void> {
       await new Promise<void>((onKilled) => {
-        trap = { step, skips: step.skips ?? 0, onKilled };
+        trap = { step, skips: step.skips ?? 0, isArmed: step.matches === isWrite, onKilled };
       });
       isDead = false;
       await gateway.killAndRestart();
