@@ -65,6 +65,15 @@ test.for(Object.keys(grants))(
   },
 );
 
+test("--transaction-table prints the grants on the table and its index", async () => {
+  const { stdout } = await runPolicy("--transaction-table once");
+  const table = `arn:aws:dynamodb:us-east-1:${usAccount}:table/once`;
+  expect(JSON.parse(stdout).Statement).toEqual([
+    { Effect: "Allow", Action: ["dynamodb:GetItem", "dynamodb:PutItem"], Resource: [table] },
+    { Effect: "Allow", Action: ["dynamodb:Scan"], Resource: [`${table}/index/pending`] },
+  ]);
+});
+
 test("--account places a broker that names none, and a long policy gets a warning", async () => {
   const queues = Array.from({ length: 120 }, (_, index) => `queue${index}`).join(" ");
   expect(await runPolicy(`-c unplaced.jsonc --account ${usAccount} --send ${queues}`)).toEqual({

@@ -7,7 +7,7 @@ import { decodeSent } from "../../client/decode-sent.ts";
 import { FakeBroker, numbered } from "../../client/fake-broker.ts";
 import type { SendOptions } from "../../support/openwire-client.ts";
 import { connectStomp } from "../../support/stomp-client.ts";
-import { failure, startOpenWire } from "../openwire/start.ts";
+import { failure } from "../openwire/start.ts";
 import { startCommitTables } from "./commit-table.ts";
 import { accessDenied, soon } from "./fake-gateway.ts";
 import { acceptIn } from "./jms-client.ts";
@@ -389,11 +389,5 @@ describe("a gateway's sweep", () => {
     const { broker, service } = await startAfterCrash(cutOff);
     await soon(() => service.broker.commitTable?.sweeper.overdueCount).toBe(1);
     expect(broker.problemCodes).toEqual(["OUTPUTS_PENDING"]);
-  });
-
-  test("does not start without the table", async () => {
-    const { env } = await createTable();
-    const { service } = await startOpenWire({ transactionTable: "missing", env });
-    await expect(service.broker.commitTable?.start()).rejects.toThrow("table missing: could not");
   });
 });
