@@ -45,7 +45,10 @@ async function startGateways(programs: readonly Program[]): Promise<Target> {
     topics: declared.filter((name) => name.startsWith("topic.")),
     destinationPolicies: programs.flatMap(listPolicies),
   };
-  const network = await startNetwork({ network: "programs", brokers: { us } }, { onceTable: "once" });
+  const network = await startNetwork(
+    { network: "programs", brokers: { us } },
+    { onceTable: "once" },
+  );
   await network.waitForRouting();
   const problems: string[] = [];
   const gateways = await Promise.all(

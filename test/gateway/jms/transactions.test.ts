@@ -116,17 +116,20 @@ test.each([
     { destinationPolicies: [{ destination: "topic://>", enableAudit: false }] },
     { _AMQ_DUPL_ID: "1" },
   ],
-])("a commit sends nothing if the broker refuses one header (%s)", async (text, settings, headers) => {
-  const { broker, client, config, coordinator, id } = await startTransaction();
-  Object.assign(config, settings);
-  const producer = await client.createProducer("topic://events");
-  await producer.send({ body: "x".repeat(2_000), application_properties: headers }, id);
-  await expect(coordinator.commit(id)).rejects.toMatchObject({
-    condition: "amqp:transaction:rollback",
-    description: expect.stringContaining(text),
-  });
-  expect(broker.sent).toEqual([]);
-});
+])(
+  "a commit sends nothing if the broker refuses one header (%s)",
+  async (text, settings, headers) => {
+    const { broker, client, config, coordinator, id } = await startTransaction();
+    Object.assign(config, settings);
+    const producer = await client.createProducer("topic://events");
+    await producer.send({ body: "x".repeat(2_000), application_properties: headers }, id);
+    await expect(coordinator.commit(id)).rejects.toMatchObject({
+      condition: "amqp:transaction:rollback",
+      description: expect.stringContaining(text),
+    });
+    expect(broker.sent).toEqual([]);
+  },
+);
 
 test.each([
   ["the limit for a queue", { to: "outputs", body: "x".repeat(1_045_000) }],
