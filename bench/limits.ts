@@ -86,6 +86,15 @@ export const limits = {
   loopbackConsumeManyToSqsConsumer: { goal: 1, floor: 1 },
   /** Minimum throughput of each gateway protocol relative to the client, at 15 ms per call. */
   gatewayToClient: { goal: 0.8, floor: 0.8 },
+  /** A listener that commits each message, with `deferDeletes`, must reach one of these two. */
+  deferredToCommit: { goal: 20, floor: 20 },
+  deferredToActiveMq: { goal: 0.7, floor: 0.7 },
+  deferredToFifoCommit: { goal: 5, floor: 5 },
+  /** One FIFO group's rate from producer to consumer, relative to version 0.6. */
+  fifoEndToEndToBaseline: { goal: 1.6, floor: 1.6 },
+  /** The time of a request and its reply through one gateway, relative to version 0.6. */
+  requestToBaseline: { goal: 0.6, floor: 0.6 },
+  directRequestMs: { goal: 25, floor: 25 },
   /** The gateway's resident memory with 1,000 idle connections of one protocol. */
   gatewayIdleMegabytes: { goal: 300, floor: 300 },
   /** AWS calls for a send on a connection of its own: the send, plus slack for periodic reads. */

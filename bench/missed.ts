@@ -1,4 +1,5 @@
 import { bundleLimitsKb } from "../scripts/bundles.ts";
+import { toTargetFigures } from "./activemq/results.ts";
 import { describeScenario } from "./client/comparison.ts";
 import { type Limit, limits, manyDestinations } from "./limits.ts";
 import { listMissedFigures, type Measure } from "./model/figures.ts";
@@ -102,6 +103,7 @@ function listFigures(results: BenchResults): Measure[] {
     results.startup,
     results.local,
     results.gateway,
+    toTargetFigures(results.activemq ?? []),
     results.subscribers,
     results.bridge,
     results.large,

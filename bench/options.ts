@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { type RowName, rowNames } from "./activemq/rows.ts";
 import { batch } from "./harness/queues.ts";
 
 export const parts = [
@@ -17,6 +18,7 @@ export const parts = [
   "startup",
   "local",
   "gateway",
+  "activemq",
   "subscribers",
   "bridge",
   "large",
@@ -48,12 +50,14 @@ const countedParts: readonly Part[] = [
 export interface Options {
   readonly messages: number;
   readonly only: readonly Part[];
+  /** The rows of the part `activemq`. */
+  readonly rows: readonly RowName[];
   readonly json: boolean;
   /** Exit with code 1 if a floor is missed. */
   readonly assert: boolean;
 }
 
-export const help = `npm run bench [-- --messages N] [--only PART]... [--counted] [--json] [--assert]
+export const help = `npm run bench [-- --messages N] [--only PART]... [--row ROW]... [--counted] [--json] [--assert]
 
 Measures this checkout on this machine, on the embedded emulators: no AWS account, some minutes.
 
@@ -72,6 +76,8 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   startup     CPU to import, connect and send once, beside the SQS SDK (ignores --messages)
   local       CPU of startNetwork, beside version 0.4 (ignores --messages; needs git history)
   gateway     each gateway protocol beside the client, its AWS calls and its memory
+  activemq    one JMS program through the gateway, beside ActiveMQ (ignores --messages;
+              needs JDK 17 or later and Maven)
   subscribers time to subscribe through the gateway, and to resume (ignores --messages)
   bridge      the standalone bridge beside Artemis's bridges and Camel (ignores --messages;
               needs Linux, JDK 17 or later and Maven)
@@ -86,10 +92,13 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
 
   --messages N   messages of each measurement, a multiple of ${batch} [1000]
   --only PART    only this part; may be repeated
+  --row ROW      only this row of activemq, and by default no other part; may be repeated
   --counted      only the parts that are counted or modelled, except drain and promotion
   --json         one JSON document on stdout (npm run --silent leaves npm's own lines out)
   --assert       exit with code 1 if a figure misses its floor (use an idle machine)
-  --help         this text`;
+  --help         this text
+
+Rows: ${rowNames.join(", ")}`;
 
 /** An invalid command line. */
 export class UsageError extends Error {
@@ -100,7 +109,8 @@ export function readOptions(args: readonly string[]): Options | "help" {
   const {
     messages = "1000",
     counted = false,
-    only = [...(counted ? countedParts : parts)],
+    row: rows,
+    only = rows ? ["activemq"] : [...(counted ? countedParts : parts)],
     json = false,
     assert = false,
     help: asked = false,
@@ -115,7 +125,19 @@ export function readOptions(args: readonly string[]): Options | "help" {
     throw new UsageError(
       `--only ${unknown}: there is no such part; the parts are ${parts.join(", ")}`,
     );
-  return { messages: Number(messages), only: only.filter(isPart), json, assert };
+  return {
+    messages: Number(messages),
+    only: only.filter(isPart),
+    rows: rows?.map(parseRow) ?? rowNames,
+    json,
+    assert,
+  };
+}
+
+function parseRow(text: string): RowName {
+  const row = rowNames.find((name) => name === text);
+  if (row) return row;
+  throw new UsageError(`--row ${text}: there is no such row; the rows are ${rowNames.join(", ")}`);
 }
 
 function isPart(text: string): text is Part {
@@ -129,6 +151,7 @@ function parseFlags(args: readonly string[]) {
       options: {
         messages: { type: "string" },
         only: { type: "string", multiple: true },
+        row: { type: "string", multiple: true },
         counted: { type: "boolean" },
         json: { type: "boolean" },
         assert: { type: "boolean" },

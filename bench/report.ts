@@ -1,3 +1,4 @@
+import { toResultRows, toTargetFigures } from "./activemq/results.ts";
 import type { CallCounts } from "./calls/count-calls.ts";
 import { type ClientComparison, describeScenario } from "./client/comparison.ts";
 import { brokers, type ControlCalls } from "./control/count-control.ts";
@@ -38,6 +39,7 @@ function formatTables({
   startup,
   local,
   gateway,
+  activemq,
   subscribers,
   bridge,
   large,
@@ -66,6 +68,8 @@ function formatTables({
     startup && table(toFigureRows(startup, "cold start")),
     local && table(toFigureRows(local, "a local network")),
     gateway && table(toFigureRows(gateway, "the gateway")),
+    activemq && table(toResultRows(activemq)),
+    activemq && table(toFigureRows(toTargetFigures(activemq), "the gateway's targets")),
     subscribers && table(toFigureRows(subscribers, "the gateway's subscribers")),
     bridge && table(toFigureRows(bridge, "the standalone bridge")),
     large && table(toFigureRows(large, "large messages")),

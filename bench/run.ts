@@ -1,5 +1,7 @@
 import { availableParallelism } from "node:os";
 import { type Bundle, measureBundles } from "../scripts/bundles.ts";
+import { measureBesideActiveMq } from "./activemq/measure-activemq.ts";
+import type { RowResult } from "./activemq/results.ts";
 import { compareBridges } from "./bridge/compare.ts";
 import { type CallCounts, countCalls } from "./calls/count-calls.ts";
 import type { ClientComparison } from "./client/comparison.ts";
@@ -51,6 +53,7 @@ export interface BenchResults {
   readonly startup?: readonly Figure[];
   readonly local?: readonly Figure[];
   readonly gateway?: readonly Figure[];
+  readonly activemq?: readonly RowResult[];
   readonly subscribers?: readonly Figure[];
   readonly bridge?: readonly Figure[];
   readonly large?: readonly Figure[];
@@ -64,7 +67,7 @@ export interface BenchResults {
 }
 
 export async function run(
-  { messages, only }: Options,
+  { messages, only, rows }: Options,
   log: (line: string) => void,
 ): Promise<BenchResults> {
   return {
@@ -87,6 +90,7 @@ export async function run(
     ...(only.includes("startup") && { startup: await measureStartup(log) }),
     ...(only.includes("local") && { local: await measureLocalStart(log) }),
     ...(only.includes("gateway") && { gateway: await measureGateway(messages, log) }),
+    ...(only.includes("activemq") && { activemq: await measureBesideActiveMq(rows, log) }),
     ...(only.includes("subscribers") && { subscribers: await measureSubscribers(log) }),
     ...(only.includes("bridge") && { bridge: await compareBridges(log) }),
     ...(only.includes("large") && { large: await measureLarge(log) }),

@@ -100,13 +100,14 @@ function listScenarios(messages: number): Scenario[] {
   ];
 }
 
-/** Disables the ingress queue's event source, which would compete with senders for the emulator. */
-export async function stopRouting({ at, clients: { lambda } }: BrokerHandle): Promise<void> {
+/** Disables an ingress queue's event source, which would compete with senders for the emulator. */
+export async function stopRouting(
+  { at, clients: { lambda } }: BrokerHandle,
+  ingress: string = at.ingressQueue,
+): Promise<void> {
   const { EventSourceMappings = [] } = await lambda.send(new ListEventSourceMappingsCommand());
   const { UUID } =
-    EventSourceMappings.find(
-      (mapping) => mapping.EventSourceArn === at.queueArn(at.ingressQueue),
-    ) ?? {};
+    EventSourceMappings.find((mapping) => mapping.EventSourceArn === at.queueArn(ingress)) ?? {};
   await lambda.send(new UpdateEventSourceMappingCommand({ UUID, Enabled: false }));
 }
 

@@ -2,7 +2,7 @@
 
 import { subscribe } from "node:diagnostics_channel";
 import { limitHeapGrowth } from "../../cli/servers/heap.ts";
-import { createGateway } from "../../gateway/index.ts";
+import { createGateway, type GatewayOptions } from "../../gateway/index.ts";
 import { abortRun } from "../client/contender.ts";
 import { serveParent } from "../harness/child.ts";
 import type { Protocol } from "./protocols.ts";
@@ -14,9 +14,13 @@ subscribe("http.client.request.start", () => {
 
 const methods = {
   /** Returns the port of each protocol. */
-  async start(network: string, broker: string): Promise<Record<Protocol, number>> {
+  async start(
+    network: string,
+    broker: string,
+    options: Partial<GatewayOptions> = {},
+  ): Promise<Record<Protocol, number>> {
     const ports = { port: 0, openwirePort: 0, stompPort: 0 };
-    const gateway = await createGateway({ network, broker, ...ports, onProblem });
+    const gateway = await createGateway({ network, broker, ...ports, ...options, onProblem });
     limitHeapGrowth();
     const { port, openwirePort = 0, stompPort = 0 } = gateway;
     return { AMQP: port, OpenWire: openwirePort, STOMP: stompPort };

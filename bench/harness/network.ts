@@ -138,7 +138,10 @@ export async function startBenchNetwork({
 /** A long poll waits for twenty seconds. */
 const longPollLimits: CallLimits = { ...localCallLimits, requestTimeout: 30_000 };
 
-function createBrokerHandle(network: EmbeddedNetwork, broker: "a" | "b") {
+export function createBrokerHandle(
+  network: Pick<EmbeddedNetwork, "brokers" | "endpoints" | "environmentFor">,
+  broker: "a" | "b",
+) {
   const { region } = benchNetwork.brokers[broker];
   const setup = readAwsSetup(network.environmentFor(region));
   // The bare loop uses the same client settings as the handlers.

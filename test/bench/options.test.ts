@@ -1,8 +1,15 @@
 import { expect, test } from "vitest";
+import { rowNames } from "../../bench/activemq/rows.ts";
 import { help, parts, readOptions, UsageError } from "../../bench/options.ts";
 
 test("measures every part with 1,000 messages by default", () => {
-  expect(readOptions([])).toEqual({ messages: 1_000, only: parts, json: false, assert: false });
+  expect(readOptions([])).toEqual({
+    messages: 1_000,
+    only: parts,
+    rows: rowNames,
+    json: false,
+    assert: false,
+  });
 });
 
 test("--only can be repeated", () => {
@@ -11,6 +18,7 @@ test("--only can be repeated", () => {
   ).toEqual({
     messages: 20,
     only: ["cpu", "calls"],
+    rows: rowNames,
     json: true,
     assert: true,
   });
@@ -19,6 +27,13 @@ test("--only can be repeated", () => {
 test("--counted leaves out the timed parts", () => {
   expect(readOptions(["--counted"])).toMatchObject({
     only: ["calls", "cost", "control", "growth", "linger", "model", "standby", "bundles"],
+  });
+});
+
+test("--row selects rows of the part activemq", () => {
+  expect(readOptions(["--row", "send", "--row", "commit"])).toMatchObject({
+    only: ["activemq"],
+    rows: ["send", "commit"],
   });
 });
 
@@ -46,8 +61,9 @@ test.for([
   {
     rule: "an unknown part",
     args: ["--only", "speed"],
-    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, binary, heap, throughput, client, linger, startup, local, gateway, subscribers, bridge, large, replies, outage, model, standby, drain, promotion, bundles",
+    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, binary, heap, throughput, client, linger, startup, local, gateway, activemq, subscribers, bridge, large, replies, outage, model, standby, drain, promotion, bundles",
   },
+  { rule: "an unknown row", args: ["--row", "fast"], says: "--row fast: there is no such row" },
   { rule: "an unknown option", args: ["--jason"], says: "Unknown option '--jason'" },
   { rule: "an argument", args: ["calls"], says: "Unexpected argument 'calls'" },
 ])("refuses $rule", ({ args, says }) => {

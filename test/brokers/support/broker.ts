@@ -27,11 +27,17 @@ export interface Broker {
 interface BrokerOptions {
   /** Queues to declare on Artemis. Other queues are created on first use. */
   readonly queues?: readonly string[];
+  /** Keeps the journal out of memory, so that each sync takes its real time. */
+  readonly isOnDisk?: boolean;
+  /** For the JVM. */
+  readonly flags?: string[];
 }
 
 /** Starts a persistent broker on loopback. Call `prepareJava` first. */
 export async function startBroker(kind: BrokerKind, options: BrokerOptions = {}): Promise<Broker> {
-  const folder = mkdtempSync(join(findFastFolder(), "spanmq-broker-"));
+  const folder = mkdtempSync(
+    join(options.isOnDisk ? tmpdir() : findFastFolder(), "spanmq-broker-"),
+  );
   const ports = {
     jmsPort: await findFreePort(),
     amqpPort: await findFreePort(),
@@ -40,7 +46,7 @@ export async function startBroker(kind: BrokerKind, options: BrokerOptions = {})
   };
   const queues = ["ActiveMQ.DLQ", ...(options.queues ?? [])];
   const settings = { kind, folder, keyStore: keyStoreFile, queues, ...ports };
-  const javaOptions = { cwd: folder };
+  const javaOptions = { cwd: folder, flags: options.flags };
   let java = await startJava("Broker", settings, javaOptions);
   return {
     kind,
