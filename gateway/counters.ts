@@ -10,6 +10,8 @@ export interface GatewayCounters {
   deliveredCount: number;
   /** Deliveries that clients accepted or committed. */
   acknowledgedCount: number;
+  /** With `deferDeletes`, committed messages that SQS did not delete. Always set by the gateway. */
+  failedDeleteCount?: number;
   /** Transactions that clients committed. */
   commitCount: number;
   /** Transactions that were rolled back. */
@@ -43,6 +45,7 @@ export function createCounters(): Required<GatewayCounters> {
     droppedCount: 0,
     deliveredCount: 0,
     acknowledgedCount: 0,
+    failedDeleteCount: 0,
     commitCount: 0,
     rollbackCount: 0,
     storedCommitCount: 0,

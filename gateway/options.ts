@@ -48,6 +48,11 @@ export interface GatewayOptions extends BrokerOptions {
    * destination which was promoted away. Their clients then try another gateway. @default false
    */
   readonly failover?: boolean | undefined;
+  /**
+   * Answers a commit once its outputs are sent, and deletes its inputs in batches afterwards. A crash
+   * of the gateway can then redeliver committed messages. @default false
+   */
+  readonly deferDeletes?: boolean | undefined;
   /** How often `failover` and `healthPort` check the broker. @default 30000 */
   readonly healthCheckIntervalMs?: number | undefined;
   /** How long one check can take. A healthy broker gets a second attempt. @default 15000 */
@@ -104,6 +109,7 @@ const optionsSchema = z.strictObject({
     .optional(),
   topics: z.array(z.string(topicsRule), topicsRule).default([]),
   failover: booleanSchema().default(false),
+  deferDeletes: booleanSchema().default(false),
   healthCheckIntervalMs: durationSchema.default(30_000),
   healthCheckTimeoutMs: durationSchema.default(15_000),
   limits: z.strictObject(defineLimitSchemas()).prefault({}),

@@ -3,7 +3,7 @@ import { stopRouting } from "../client/measure-client.ts";
 import { purge, readDepth } from "../harness/queues.ts";
 import { until } from "../harness/until.ts";
 import { median } from "../median.ts";
-import type { RowResult } from "./results.ts";
+import { type RowResult, toResultRow } from "./results.ts";
 import { type Row, type RowName, rowNames, rows } from "./rows.ts";
 import { type Setup, startProcesses } from "./setup.ts";
 
@@ -34,7 +34,9 @@ export async function measureBesideActiveMq(
     if (row.action === "consume" && !backlogs.has(row.queue))
       backlogs.set(row.queue, await captureMessages(setup, row));
     if (isSendRow(row)) await stopRouting(setup.broker, getIngressName(setup, row));
-    results.push(await measureRow(setup, name, backlogs.get(row.queue)));
+    const result = await measureRow(setup, name, backlogs.get(row.queue));
+    log(toResultRow(result).join(" | "));
+    results.push(result);
   }
   return results;
 }

@@ -13,22 +13,29 @@ export interface RowResult {
   readonly cpuMicros: number;
 }
 
-/** What this benchmark's program measured with version 0.6. */
+/** Version 0.6's best results for the same work, on two cores. */
 const baseline = { fifoPerSecond: 29, requestMs: 93 };
 
 export function toResultRows(results: readonly RowResult[]): string[][] {
   const heading = ["beside ActiveMQ, messages a second", "gateway", "ActiveMQ", "ratio", "limit"];
+  return [[...heading, "the gateway's calls a message", "its CPU µs"], ...results.map(toResultRow)];
+}
+
+export function toResultRow({
+  name,
+  gatewayMs,
+  activemqMs,
+  calls,
+  cpuMicros,
+}: RowResult): string[] {
   return [
-    [...heading, "the gateway's calls a message", "its CPU µs"],
-    ...results.map(({ name, gatewayMs, activemqMs, calls, cpuMicros }) => [
-      name,
-      formatRounds(name, gatewayMs),
-      formatRounds(name, activemqMs),
-      (median(activemqMs) / median(gatewayMs)).toPrecision(2),
-      formatSpeed(name, rows[name].limitMs),
-      calls.toFixed(2),
-      cpuMicros.toFixed(0),
-    ]),
+    name,
+    formatRounds(name, gatewayMs),
+    formatRounds(name, activemqMs),
+    (median(activemqMs) / median(gatewayMs)).toPrecision(2),
+    formatSpeed(name, rows[name].limitMs),
+    calls.toFixed(2),
+    cpuMicros.toFixed(0),
   ];
 }
 

@@ -5,7 +5,7 @@ import { assumptions } from "../model/assumptions.ts";
 export interface Row {
   readonly action: "send" | "sendUnpooled" | "consume" | "sendAndConsume" | "request";
   readonly queue: "orders" | "orders.fifo" | "quotes" | "direct";
-  /** The messages of one round, which takes about a second. */
+  /** The messages of one round, which takes the gateway about a second. */
   readonly messages: { readonly gateway: number; readonly activemq: number };
   /** The time per message that the sequential AWS calls need. */
   readonly limitMs: number;
@@ -22,15 +22,15 @@ const pipelinedMs = sqs / (32 * batch);
 /** Dispatch sends a group's messages singly. It receives, claims, settles and deletes ten at once. */
 const fifoDispatchMs = sqs + (sqs + 2 * dynamodb) / batch;
 
-const slow = { gateway: 60, activemq: 1_000 };
-const medium = { gateway: 500, activemq: 1_000 };
+const slow = { gateway: 60, activemq: 500 };
+const medium = { gateway: 500, activemq: 500 };
 const fast = { gateway: 5_000, activemq: 5_000 };
 const send = { action: "send", queue: "orders", messages: slow, limitMs: sqs } as const;
 const consume = { ...send, action: "consume" } as const;
 const commit = { ...consume, commitEvery: 1 } as const;
 /** SQS returns a group's next ten messages once the previous ten are deleted. */
 const fifoRuns = { queue: "orders.fifo", messages: medium, limitMs: sqs / batch } as const;
-const request = { action: "request", messages: { gateway: 40, activemq: 500 } } as const;
+const request = { action: "request", messages: { gateway: 40, activemq: 200 } } as const;
 
 /** The rows that need the broker's routing come first, because the first send row stops it. */
 export const rows = {
@@ -49,7 +49,7 @@ export const rows = {
   "commit-deferred": {
     ...commit,
     defersDeletes: true,
-    messages: { gateway: 2_500, activemq: 1_000 },
+    messages: { gateway: 2_500, activemq: 500 },
     limitMs: pipelinedMs,
   },
   "fifo-auto-acknowledge": { ...consume, ...fifoRuns },

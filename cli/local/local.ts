@@ -10,6 +10,7 @@ import {
   selectBroker,
 } from "../network/network-file.ts";
 import {
+  createDeferDeletesOption,
   createFailoverOption,
   createFifoOption,
   createTransactionTableOption,
@@ -42,6 +43,7 @@ interface LocalFlags {
   readonly stompPort?: number;
   readonly fifo?: readonly string[];
   readonly failover?: boolean;
+  readonly deferDeletes?: boolean;
   readonly transactionTable?: string;
   readonly verbose?: boolean;
   readonly json?: boolean;
@@ -112,6 +114,7 @@ export function addLocalCommand(program: Command): void {
     .addOption(createPortOption("--stomp-port <port>", "STOMP", 61613))
     .addOption(createFifoOption().implies({ gateway: true }))
     .addOption(createFailoverOption().implies({ gateway: true }))
+    .addOption(createDeferDeletesOption().implies({ gateway: true }))
     .addOption(createTransactionTableOption().implies({ gateway: true }))
     .option("--no-console", "do not serve the web console")
     .addOption(new Option("--verbose", "show the brokers' logs and metrics").conflicts("json"))
@@ -176,6 +179,7 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
       stompPort: flags.stompPort,
       fifo: flags.fifo,
       failover: flags.failover,
+      deferDeletes: flags.deferDeletes,
       transactionTable: flags.transactionTable,
       onProblem: ({ message }) => printStatus(`warning: ${escapeLine(message)}`),
     },

@@ -22,6 +22,7 @@ interface GatewayFlags extends ConnectionFlags {
   readonly stompPort?: number;
   readonly fifo?: readonly string[];
   readonly failover?: boolean;
+  readonly deferDeletes?: boolean;
   readonly id?: string;
   readonly transactionTable?: string;
   readonly topic?: readonly string[];
@@ -93,6 +94,7 @@ export function addGatewayCommand(program: Command): void {
     )
     .addOption(createFifoOption())
     .addOption(createFailoverOption())
+    .addOption(createDeferDeletesOption())
     .addOption(createTransactionTableOption())
     .option("--id <name>", "unique name under which a restart takes over its subscriptions")
     .option(
@@ -141,6 +143,13 @@ export function createTransactionTableOption(): Option {
     "--transaction-table <name>",
     "make the commits of gateway clients atomic, with this DynamoDB table",
   ).argParser(parseTableName);
+}
+
+export function createDeferDeletesOption(): Option {
+  return new Option(
+    "--defer-deletes",
+    "answer a commit before its received messages are deleted; a crash can repeat them",
+  );
 }
 
 function parseAddress(text: string): NonNullable<GatewayFlags["listen"]> {
@@ -210,6 +219,7 @@ async function startGateway(
     allowPlaintext,
     fifo,
     failover: flags.failover,
+    deferDeletes: flags.deferDeletes,
     id: flags.id,
     transactionTable: flags.transactionTable,
     topics: flags.topic,

@@ -197,6 +197,11 @@ export function startConsumer(
     await standby?.fence.waitWhileDemoted(source.parts, stopping.signal);
   }
 
+  function defersDelete(record: TransportRecord): boolean {
+    const acknowledged = flow && handled.get(record);
+    return acknowledged ? flow.defersDelete(acknowledged.received) : false;
+  }
+
   function onDeleted(record: TransportRecord): void {
     // The entry refers to its own key, so only a full garbage collection would free it.
     deliveries.delete(record);
@@ -239,6 +244,7 @@ export function startConsumer(
       maxExtensionMs,
       // The home can be in another region, where each delete would cost a long round trip.
       overlapsDeletes: source.parts.some((part) => findHomedQueue(context.config, part)),
+      defersDelete,
       signal: stopping.signal,
       disconnected: context.disconnected,
       onBackgroundPoll: (finished) => backgroundPolls.push(finished),

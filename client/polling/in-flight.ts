@@ -3,6 +3,7 @@ import { toTransportRecord } from "../../aws/transport/codec.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { sleep } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
+import type { Linger } from "../transport/linger.ts";
 import {
   defaultVisibilitySeconds,
   extensionBatchWindowMs,
@@ -58,10 +59,10 @@ export class InFlightMessage {
   }
 
   /** Deletes the message, and returns whether that succeeded. */
-  async acknowledge(): Promise<boolean> {
+  async acknowledge(linger?: Linger): Promise<boolean> {
     this.abandon();
     try {
-      await this.#queue.deleteMessage({ ReceiptHandle: this.#receipt });
+      await this.#queue.deleteMessage({ ReceiptHandle: this.#receipt }, linger);
       return true;
     } catch (cause) {
       const text =

@@ -6,6 +6,7 @@ import type { TransportRecord } from "../../core/message/message.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { onAbort } from "../async/waiting.ts";
 import type { Outcome } from "../handling/outcome.ts";
+import { startLinger } from "../transport/linger.ts";
 import type { PauseGate } from "../watch/queue-pauses.ts";
 import type { WorkerControl } from "../worker/control.ts";
 import type { Capacity } from "./flow-control.ts";
@@ -15,6 +16,7 @@ import { createSourceQueue } from "./source-queue.ts";
 
 /** Bounds the messages that a consumer holds beyond the capacity of its flow control. */
 const maxUncountedFollowers = 100;
+const deferredDeleteLingerMs = 50;
 
 /** The part of p-limit that is used here. It is bundled, so published types cannot import it. */
 type LimitFunction = <T>(task: () => Promise<T>) => Promise<T>;
@@ -36,6 +38,8 @@ export interface PollOptions extends ReceiverOptions, Omit<InFlightOptions, "vis
   readonly pauseGate?: PauseGate | undefined;
   /** Starts a group's next handler without waiting for SQS to delete the previous message. */
   readonly overlapsDeletes?: boolean;
+  /** Does the same for one acknowledged message, and lets its delete wait to share a call. */
+  readonly defersDelete?: (record: TransportRecord) => boolean;
   /** Never rejects. */
   readonly handle: (record: TransportRecord, inFlight: InFlightMessage) => Promise<Outcome>;
   /** Awaited before each receive, so it can suspend polling. Never rejects. */
@@ -72,7 +76,7 @@ export interface QueueLoad {
  *
  * Crash window: a slot stays taken until its message is deleted, even if the next one has already
  * been received. A crash therefore repeats at most one handler per slot. With
- * `overlapsDeletes`, it can repeat all the messages of a slot.
+ * `overlapsDeletes` or `defersDelete`, it can repeat all the messages of a slot.
  */
 export async function pollQueue(options: PollOptions): Promise<void> {
   const { concurrency, signal, flow, control, monitor } = options;
@@ -206,11 +210,14 @@ async function processGroup(
     const isAcknowledged = await handleMessage(message, options);
     if (waiting.length === 0) options.control?.noteFinished();
     if (!isAcknowledged) break;
-    const deleted = deleteMessage(message, options).then((isDeleted) => {
+    const isDeferred = options.defersDelete?.(message.record) ?? false;
+    // SQS holds back a FIFO group's next batch until the last delete of this one.
+    const lingers = isDeferred && (waiting.length > 0 || isStandard(message));
+    const deleted = deleteMessage(message, options, lingers).then((isDeleted) => {
       hasFailedDelete ||= !isDeleted;
     });
     onDeleting();
-    if (options.overlapsDeletes) deletes.push(deleted);
+    if (options.overlapsDeletes || isDeferred) deletes.push(deleted);
     else await deleted;
     // This costs no redelivery: a FIFO queue that limits receives is read one message at a time.
     if (options.control?.isPaused) break;
@@ -239,8 +246,15 @@ async function handleMessage(message: InFlightMessage, options: PollOptions): Pr
 }
 
 /** Returns whether SQS deleted the message. */
-async function deleteMessage(message: InFlightMessage, options: PollOptions): Promise<boolean> {
-  const isDeleted = await message.acknowledge();
+async function deleteMessage(
+  message: InFlightMessage,
+  options: PollOptions,
+  lingers: boolean,
+): Promise<boolean> {
+  const linger = lingers
+    ? startLinger(deferredDeleteLingerMs, undefined, options.signal)
+    : undefined;
+  const isDeleted = await message.acknowledge(linger);
   if (isDeleted) options.onDeleted?.(message.record);
   else await options.onDeleteFailed?.(message.record);
   return isDeleted;

@@ -12,6 +12,7 @@ import { isFifoName } from "../../core/destination/fifo.ts";
 import { sleep } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { createBatcher, withEntryIds } from "../transport/batcher.ts";
+import type { Linger } from "../transport/linger.ts";
 
 export const defaultVisibilitySeconds = 30;
 export const extensionBatchWindowMs = 1;
@@ -31,7 +32,7 @@ interface QueueSettings {
 /** The SQS calls for messages that a consumer has received. Concurrent calls are batched. */
 export interface SourceQueue {
   readonly url: string;
-  deleteMessage(entry: { ReceiptHandle: string }): Promise<void>;
+  deleteMessage(entry: { ReceiptHandle: string }, linger?: Linger): Promise<void>;
   changeVisibility(entry: { ReceiptHandle: string; VisibilityTimeout: number }): Promise<void>;
   /** Resumes its callers together within `extensionBatchWindowMs`, so that they share a batch. */
   gatherExtensions(): Promise<void>;
@@ -125,7 +126,7 @@ function batchCalls<E>(
   call: (
     entries: (E & { Id: string })[],
   ) => Promise<{ Failed?: BatchResultErrorEntry[] | undefined }>,
-): (entry: E) => Promise<void> {
+): (entry: E, linger?: Linger) => Promise<void> {
   const addToBatch = createBatcher<E, BatchResultErrorEntry | undefined>(async (entries) => {
     const { Failed = [] } = await call(withEntryIds(entries));
     return entries.map((_, index) => ({
@@ -133,9 +134,9 @@ function batchCalls<E>(
       value: Failed.find(({ Id }) => Id === String(index)),
     }));
   });
-  return async (entry) => {
+  return async (entry, linger) => {
     for (let attempt = 1; ; attempt++) {
-      const failure = await addToBatch(entry);
+      const failure = await addToBatch(entry, 0, undefined, linger);
       if (!failure) return;
       if (failure.SenderFault || attempt === maxEntryAttempts)
         throw new Error(`${failure.Code}: ${failure.Message}`);

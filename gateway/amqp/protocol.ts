@@ -86,7 +86,14 @@ function serveConnection(
   amqp.on("connection_close", () => {
     hasClientClosed = true;
     connection.end("closed");
+    if (connection.broker.defersDeletes) delayClose(amqp, connection.transactions.finishDeletes());
   });
+}
+
+/** rhea answers a client's close frame by calling `close` on the next tick. */
+function delayClose(amqp: Connection, until: Promise<void>): void {
+  const close = amqp.close.bind(amqp);
+  amqp.close = (error) => void until.then(() => close(error));
 }
 
 function attach(scope: AmqpScope, links: Links, link: Link): void {

@@ -44,6 +44,8 @@ export interface Broker {
   readonly scheduleSample: SampleScheduler;
   /** They are separate, so that unacknowledged messages cannot block the sends that they wait for. */
   readonly budgets: Readonly<Record<"sends" | "transactions" | "deliveries", Budget>>;
+  /** A commit does not wait for the deletes of its inputs. */
+  readonly defersDeletes: boolean;
   readonly limits: GatewayLimits;
   readonly counters: Required<GatewayCounters>;
   /** By name, the ActiveMQ peers that have connected. */

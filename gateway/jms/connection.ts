@@ -132,6 +132,7 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
   /** Resolves when no send or commit is waiting for AWS. */
   async flush(): Promise<void> {
     await waitUntil(async () => !this.outbox.isBusy && !this.transactions.isCommitting);
+    await this.transactions.finishDeletes();
   }
 
   /** Never throws. The sink learns of the result after this call has returned. */

@@ -42,6 +42,7 @@ interface ServiceOptions {
   readonly id?: string | undefined;
   readonly transactionTable?: string | undefined;
   readonly warnsAboutOrder?: boolean;
+  readonly deferDeletes?: boolean;
   readonly limits: GatewayLimits;
   readonly counters: Required<GatewayCounters>;
   /** Never throws. */
@@ -113,6 +114,7 @@ export function createService(
     topicNames: new TopicNames(context),
     scheduleSample: createSampleScheduler(),
     budgets,
+    defersDeletes: options.deferDeletes ?? false,
     limits,
     counters,
     peers: new Map(),

@@ -1,5 +1,5 @@
 import { SpanMqError } from "../../client/index.ts";
-import { checkMessage, sleep } from "../../client/internal.ts";
+import { checkMessage, sleep, TaskSet } from "../../client/internal.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
 import { createWarning } from "../warning.ts";
@@ -26,6 +26,7 @@ export class Transactions {
   readonly #outbox: Outbox;
   readonly #drop: (error: Error) => void;
   readonly #open = new Map<string, Transaction>();
+  readonly #deferredDeletes = new TaskSet();
   #begunCount = 0;
   #committingCount = 0;
   #heldBytes = 0;
@@ -119,6 +120,11 @@ export class Transactions {
     }
   }
 
+  /** Resolves when the inputs of every answered commit are deleted, or their deletes have failed. */
+  finishDeletes(): Promise<void> {
+    return this.#deferredDeletes.drain();
+  }
+
   rollback(id: string): void {
     const transaction = this.#take(id);
     this.#undo(transaction);
@@ -208,7 +214,8 @@ export class Transactions {
   }
 
   async #settleInputs(transaction: Transaction): Promise<boolean> {
-    if (!(await this.#deleteInputs(transaction))) {
+    if (this.#broker.defersDeletes) this.#deleteInputsLater(transaction);
+    else if (!(await this.#deleteInputs(transaction))) {
       const text =
         "a commit could not delete all the messages that it had received, so the gateway " +
         "closed the connection. Those messages will be redelivered";
@@ -225,6 +232,24 @@ export class Transactions {
     const accepted = inputs.filter(({ outcome }) => outcome === "accepted");
     const deletions = await Promise.all(accepted.map(({ message }) => message.deleted));
     return !deletions.includes(false);
+  }
+
+  /**
+   * Lets the commit return before its deletes. The client library logs each one that fails.
+   *
+   * Crash window: if the gateway dies meanwhile, SQS redelivers inputs that were committed.
+   */
+  #deleteInputsLater({ inputs }: Transaction): void {
+    for (const { message, outcome } of inputs) {
+      if (outcome !== "accepted") {
+        message.settle(outcome);
+        continue;
+      }
+      message.acceptSoon(true);
+      void this.#deferredDeletes.run(async () => {
+        if (!(await message.deleted)) this.#broker.counters.failedDeleteCount += 1;
+      });
+    }
   }
 
   #countCommit({ inputs }: Transaction): void {

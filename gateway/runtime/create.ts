@@ -85,6 +85,7 @@ async function startGateway(options: GatewayOptions, pools: PoolGroup): Promise<
     fifo,
     transactionTable: settings.transactionTable,
     warnsAboutOrder,
+    deferDeletes: settings.deferDeletes,
     limits,
     counters,
     onProblem,

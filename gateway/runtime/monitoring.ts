@@ -69,6 +69,11 @@ const definitions: readonly Definition[] = [
     "acknowledged_messages_total",
     "Deliveries that were accepted.",
   ),
+  defineCounter(
+    "failedDeleteCount",
+    "failed_deletes_total",
+    "Committed messages whose deferred delete failed.",
+  ),
   defineCounter("commitCount", "commits_total", "Transactions that were committed."),
   defineCounter("rollbackCount", "rollbacks_total", "Transactions that were rolled back."),
   defineCounter("storedCommitCount", "stored_commits_total", "Commits written to the table."),

@@ -31,7 +31,7 @@ export class Session {
     ["BEGIN", (session, frame) => session.#begin(frame)],
     ["COMMIT", (session, frame) => session.#commit(frame)],
     ["ABORT", (session, frame) => session.#abort(frame)],
-    ["DISCONNECT", (session) => session.#stopDelivering()],
+    ["DISCONNECT", (session) => session.#disconnect()],
   ]);
 
   readonly #scope: StompScope;
@@ -193,9 +193,10 @@ export class Session {
     this.#scope.connection.transactions.rollback(id);
   }
 
-  /** The client reads no further messages, but waits for the answers to its earlier frames. */
-  #stopDelivering(): void {
+  /** The client reads no further messages, but waits for its earlier frames and their deletes. */
+  #disconnect(): Promise<void> {
     this.#scope.isDisconnecting = true;
+    return this.#answers.done.then(() => this.#scope.connection.transactions.finishDeletes());
   }
 
   #findTransaction(frame: Frame): string | undefined {

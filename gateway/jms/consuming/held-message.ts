@@ -28,8 +28,12 @@ export interface HeldMessage {
   readonly deleted: Promise<boolean>;
   /** Call it once for each delivery. `released` offers the message to the consumers again. */
   settle(outcome: Outcome): void;
-  /** Like `settle("accepted")`, for an outcome that nobody waits for, so that deletes share calls. */
-  acceptSoon(): void;
+  /**
+   * Like `settle("accepted")`, for an outcome that nobody waits for, so that deletes share calls.
+   *
+   * @param defersDelete Applies this to a group's message too. The next one then does not wait.
+   */
+  acceptSoon(defersDelete?: boolean): void;
 }
 
 /** Marks a message that an application may have seen. That uses none of its deliveries. */

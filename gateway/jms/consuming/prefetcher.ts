@@ -12,7 +12,6 @@ import type { Message } from "../../../core/message/message.ts";
 import { isExpired } from "../../../core/routing/expiry.ts";
 import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Budget } from "../../budget.ts";
-import { Gatherer } from "../../gatherer.ts";
 import { estimateMessageMemory } from "../../memory.ts";
 import { type Competitor, Competitors, wants } from "./competitors.ts";
 import type { DeliveryCounts } from "./delivery-counts.ts";
@@ -20,6 +19,7 @@ import type { HeldMessage, Outcome, Reader, ReaderObserver } from "./held-messag
 import { countFitting, type Holding, hasRoom, isFull, toHolding } from "./holding.ts";
 import { ProgressTracker } from "./progress-tracker.ts";
 import { type Obstacle, Returns } from "./returns.ts";
+import { SharedDeletes } from "./shared-deletes.ts";
 import { Silence } from "./silence.ts";
 import type { StallWatch } from "./stall-watch.ts";
 import { type Entry, toFailureVerdict, toRejectionVerdict, type Verdict } from "./verdicts.ts";
@@ -27,8 +27,6 @@ import { type Entry, toFailureVerdict, toRejectionVerdict, type Verdict } from "
 /** For each reader: the most credit that is fetched ahead. */
 const maxCredit = 1_000;
 const returnCheckMs = 1_000;
-/** Crash window: if the gateway dies meanwhile, SQS redelivers the acknowledged message. */
-const maxDeleteDelayMs = 50;
 
 export interface PrefetcherOptions {
   readonly isTopic: boolean;
@@ -69,7 +67,7 @@ export class Prefetcher implements FlowControl {
   readonly #unsettled = new Set<Entry>();
   readonly #deletions = new WeakMap<SpanMqMessage, (isDeleted: boolean) => void>();
   readonly #capacityListeners: (() => void)[] = [];
-  readonly #deletes = new Gatherer(maxDeleteDelayMs);
+  readonly #deletes = new SharedDeletes();
   readonly #downloads = new TaskSet();
   /** In the order in which they were received. */
   #waiting: Entry[] = [];
@@ -201,6 +199,10 @@ export class Prefetcher implements FlowControl {
     this.#counts.ignoreReceive(this.#options.subscription ?? "", received);
   }
 
+  defersDelete(received: SpanMqMessage): boolean {
+    return this.#deletes.isDeferred(received);
+  }
+
   onDeleteFinished(received: SpanMqMessage, isDeleted: boolean): void {
     this.#deletions.get(received)?.(isDeleted);
   }
@@ -219,7 +221,7 @@ export class Prefetcher implements FlowControl {
       waitingSince: 0,
       deleted: deletion.promise,
       settle: (outcome) => this.#settle(entry, outcome),
-      acceptSoon: () => this.#acceptSoon(entry),
+      acceptSoon: (defersDelete = false) => this.#acceptSoon(entry, defersDelete),
       finish: (verdict) => {
         this.#heldCount -= 1;
         this.#heldBytes -= entry.bytes;
@@ -315,12 +317,9 @@ export class Prefetcher implements FlowControl {
     holder.bytes -= entry.bytes;
   }
 
-  #acceptSoon(entry: Entry): void {
-    const { message, finish } = entry;
+  #acceptSoon(entry: Entry, defersDelete: boolean): void {
     this.#leaveHolder(entry);
-    // The next message of its group may be waiting for it.
-    if (isFifo(message.destination) || message.groupId) finish(undefined);
-    else this.#deletes.add(() => finish(undefined));
+    this.#deletes.add(entry, defersDelete);
   }
 
   #fail(entry: Entry): void {

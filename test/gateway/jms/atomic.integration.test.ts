@@ -115,6 +115,29 @@ describe("an atomic commit", () => {
     expect([gateway.broker.sentBodies, gateway.broker.queue.size]).toEqual([outputs, 0]);
   });
 
+  test("keeps its promise with deferDeletes, which defers only the commits that skip the table", async () => {
+    const table = await createTable();
+    const first = await table.startGateway(undefined, { deferDeletes: true });
+    const deletes = Promise.withResolvers<void>();
+    first.broker.beforeCall = (action) => action === "DeleteMessageBatch" && deletes.promise;
+    const consumer = await first.client.consume("inputs");
+    first.broker.enqueue(["alone", "in"]);
+    const [alone, sending] = [first.client.begin(), first.client.begin()];
+    consumer.ack(await consumer.next(), "individual", alone);
+    await first.client.commit(alone);
+    consumer.ack(await consumer.next(), "individual", sending);
+    await first.client.send("outputs", "a", { transactionId: sending });
+    const leftAtAnswer = first.client.commit(sending).then(() => first.broker.queue.has("in"));
+    await soon(() => first.broker.calls.flatMap(({ bodies }) => bodies)).toContain("in");
+
+    const second = await table.startGateway(undefined, { deferDeletes: true });
+    redeliver(second, "in");
+    const successor = await second.client.consume("inputs");
+    await soon(() => second.broker.queue.size).toBe(0);
+    deletes.resolve();
+    expect([successor.received, await leftAtAnswer]).toEqual([[], false]);
+  });
+
   test.each(Object.entries(protocols))(
     "over %s is finished by the gateway that receives its input again",
     async (_, commit) => {

@@ -36,7 +36,8 @@ export async function startCommitTables() {
       countPending: async () =>
         (await dynamo.scan({ TableName: name, IndexName: "pending" })).Count,
       /** Each gateway has a fake SQS of its own, so a test decides what SQS redelivers to it. */
-      startGateway: (policy?: object) => startOpenWire({ transactionTable: name, env }, policy),
+      startGateway: (policy?: object, options?: { deferDeletes: boolean }) =>
+        startOpenWire({ transactionTable: name, env, ...options }, policy),
     };
     const { send } = DynamoDBClient.prototype;
     const spy = vi.spyOn(DynamoDBClient.prototype, "send").mockImplementation(function (

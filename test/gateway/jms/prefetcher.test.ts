@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { UnrecoverableError } from "../../../client/index.ts";
 import { flowControlOption, toReceivedMessage } from "../../../client/internal.ts";
 import { Budget } from "../../../gateway/budget.ts";
@@ -209,4 +209,31 @@ test.for([
   const { prefetcher, delivered } = startPrefetcher(1, { isTopic });
   void prefetcher.handle(toReceivedMessage(aMessage({ groupId: "a" }), 1));
   expect(delivered.map(({ isFirstOfGroup }) => isFirstOfGroup)).toEqual([isOwner]);
+});
+
+test.for([
+  ["a FIFO group's batch, at its last message", "a.fifo", true, [["m0", "m1", "m2"]], 6],
+  ["a standard queue's groups, after 50 ms", "orders", true, [["m0", "m1", "m2"]], 50],
+  ["no group's messages unless asked to", "a.fifo", false, [["m0"], ["m1"], ["m2"]], 6],
+] as const)("shares a deferred delete between %s", async ([, queue, defers, calls, lastAtMs]) => {
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => Date.now());
+  onTestFinished(() => clock.mockRestore());
+  const broker = new FakeBroker();
+  const { prefetcher, delivered } = startPrefetcher(10);
+  broker.headerOf = () => ({ groupId: "g" });
+  broker.enqueue(["m0", "m1", "m2"], queue === "a.fifo" ? "g" : undefined);
+  const options = { concurrency: 10, [flowControlOption]: prefetcher };
+  await broker.connection.consume(queue, prefetcher.handle, options);
+  await advance(1_000);
+  const deletes: { bodies: string[]; atMs: number }[] = [];
+  const startedAt = Date.now();
+  broker.beforeCall = (action, bodies) =>
+    action === "DeleteMessageBatch" && deletes.push({ bodies, atMs: Date.now() - startedAt });
+  for (const index of [0, 1, 2]) {
+    delivered[index]?.acceptSoon(defers);
+    await advance(3);
+  }
+  await advance(100);
+  expect(deletes.map(({ bodies }) => bodies)).toEqual(calls);
+  expect(deletes.at(-1)?.atMs).toBe(lastAtMs);
 });

@@ -7,11 +7,15 @@ import { createGateway } from "../../../gateway/index.ts";
 import { type EmbeddedNetwork, startNetwork } from "../../../local/index.ts";
 import { createDirectory, startCli } from "../../cli/run-cli.ts";
 import { eventually } from "../../support/eventually.ts";
+import { acceptIn, connectJms } from "../jms/jms-client.ts";
 import { createCertificate } from "./certificate.ts";
 import { fuzzGateway } from "./fuzz.ts";
 import { connectClient } from "./start-listener.ts";
 
-const configuration = { network: "shop", brokers: { us: { region: "us-east-1", queues: ["q"] } } };
+const configuration = {
+  network: "shop",
+  brokers: { us: { region: "us-east-1", queues: ["q", "local", "command"] } },
+};
 const getBroker = () => ({
   network: "shop",
   broker: "us",
@@ -23,7 +27,7 @@ let network: EmbeddedNetwork;
 beforeAll(async () => {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
-  network = await startNetwork(configuration, { gateway: { onProblem() {} } });
+  network = await startNetwork(configuration, { gateway: { deferDeletes: true, onProblem() {} } });
 });
 
 afterAll(() => network.stop());
@@ -123,6 +127,38 @@ test("health fails while SQS or DynamoDB is unreachable, and recovers", async ()
     await eventually(readStatus).toBe(200);
   }
   await client.send("without `failover`, the connection stays");
+});
+
+/** Without `deferDeletes`, this commit would lose its connection. */
+async function commitWhileSqsIsDown(port: number, queue: string): Promise<void> {
+  const client = await connectJms(port);
+  onTestFinished(() => void client.crash());
+  await (await client.createProducer(queue)).send("in");
+  const coordinator = await client.createCoordinator();
+  const id = await coordinator.begin();
+  await acceptIn(id, await (await client.createConsumer(queue)).take(1));
+  network.fail("us", { service: "sqs" });
+  onTestFinished(() => network.restore("us"));
+  await coordinator.commit(id);
+}
+
+test("a local network's gateway can defer deletes", async () => {
+  await expect(commitWhileSqsIsDown(getLocalPort(), "local")).resolves.toBeUndefined();
+});
+
+test("the command counts a delete that fails after its commit, with --defer-deletes", async () => {
+  const flags = ["--network", "shop", "--broker", "us", "--listen", "0", "--health-port", "0"];
+  const cli = startCli(["gateway", ...flags, "--defer-deletes", "--json"], {
+    env: getBroker().env,
+  });
+  onTestFinished(() => void cli.child.kill("SIGKILL"));
+  const line = (await cli.waitFor("stdout", "listening")).split("\n").findLast(Boolean);
+  const { url, healthUrl } = JSON.parse(line ?? "");
+  await commitWhileSqsIsDown(Number(new URL(url).port), "command");
+  await cli.waitFor("stdout", "could not delete message");
+  await eventually(async () => (await fetch(`${healthUrl}/metrics`)).text()).toContain(
+    'spanmq_gateway_failed_deletes_total{network="shop",broker="us"} 1\n',
+  );
 });
 
 test("the command refuses connections with --failover while its broker is down", async () => {
