@@ -210,11 +210,17 @@ async function startGateway(
   if (healthHost !== undefined && healthPort === undefined)
     throw new CliError("--health-host needs a port: add --health-port", exitCodes.usage);
   const { loadTls, loadUsers } = await import("./gateway-files.ts");
+  const warnings = new Set<string>();
+  // Each check for a changed users file would repeat its warnings.
+  function warnOnce(problem: Error): void {
+    if (!warnings.has(problem.message)) onProblem(problem);
+    warnings.add(problem.message);
+  }
   const options = {
     ...listen,
     openwirePort: flags.openwirePort,
     stompPort: flags.stompPort,
-    users: await loadUsers(flags.usersFile),
+    users: await loadUsers(flags.usersFile, warnOnce),
     tls: await loadTls(flags.tlsCert, flags.tlsKey),
     allowPlaintext,
     fifo,
@@ -247,7 +253,8 @@ async function startGateway(
 
   const { usersFile, tlsCert, tlsKey } = flags;
   const { users, tls } = options;
-  if (usersFile) watch([usersFile], { users }, async () => ({ users: await loadUsers(usersFile) }));
+  if (usersFile)
+    watch([usersFile], { users }, async () => ({ users: await loadUsers(usersFile, warnOnce) }));
   const tlsFiles = [tlsCert, tlsKey].filter((path) => path !== undefined);
   if (tlsFiles.length > 0)
     watch(tlsFiles, { tls }, async () => ({ tls: await loadTls(tlsCert, tlsKey) }));

@@ -27,6 +27,12 @@ test('warns of a "peer" that is not a boolean, and reads it as no peer', async (
   ]);
 });
 
+test("prints the users file's warnings before it looks for the broker", async () => {
+  const file = writeFile(JSON.stringify({ ...login, peer: "true" }));
+  const { stderr } = await runCli(["gateway", "--users-file", file], { cwd: createDirectory() });
+  expect(stderr).toMatch(/warning: .*"peer" of login 1 is ignored/);
+});
+
 test("reads users from the environment, and does not take an empty variable for none", async () => {
   expect(await loadUsers(undefined)).toBeUndefined();
   vi.stubEnv("SPANMQ_GATEWAY_USERS", json);

@@ -153,7 +153,7 @@ describe.for(rows)("a message with %s", ([, fields, refusedBy]) => {
 
 test("accepts every text attribute that SpanMQ would send as it is", () => {
   const names = ["a", "a.b-c_d", "AWS.a", "awsa", ".a", "ä", "a".repeat(256), "a".repeat(257)];
-  const types = ["String", "String.a", "String.a.", "Stringa"];
+  const types = ["String", "String.a", "String.", "String.a.", "Stringa"];
   for (const name of names)
     for (const type of types)
       for (const value of ["", " ", "\b", "\uFFFF", "😀"]) {
