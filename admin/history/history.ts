@@ -4,7 +4,7 @@ import { invalidArgument, requireOptions } from "../../client/internal.ts";
 import { isDirectQueue } from "../../core/config/direct.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
-import { deriveMessageId } from "../../core/message/deduplication.ts";
+import { deriveMessageId, isDeduplicated } from "../../core/message/deduplication.ts";
 import type { ScheduledRecord } from "../../core/model/scheduled.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { type AdminNetwork, readBrokers, withTimeout } from "../brokers/network.ts";
@@ -137,6 +137,13 @@ function listGaps(
         "routed, be due within 15 minutes, have been dropped, or be over 15 days old. " +
         "Only dead letters hold an id that an AMQP producer chose.",
       command: ["why", toDestinationKey(destination)],
+    });
+  if (isDeduplicated({ id }) && codes.every((code) => code === "cancel-requested"))
+    gaps.push({
+      code: "pending-output",
+      message:
+        "A broker has no record of a transaction's output until it is sent. To search your " +
+        `table for it, run: spanmq outbox list --table TABLE --id ${id}`,
     });
   if (destination.kind === "topic")
     gaps.push({

@@ -58,6 +58,7 @@ export interface HistoryGap {
   readonly code:
     | "consumption"
     | "no-record"
+    | "pending-output"
     | "producer-id"
     | "direct"
     | "topic"

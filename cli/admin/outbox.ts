@@ -13,6 +13,7 @@ import { type Columns, formatTable } from "./table.ts";
 
 interface OutboxFlags extends ConnectionFlags {
   readonly table: string;
+  readonly id?: string;
   readonly json?: boolean;
 }
 
@@ -51,6 +52,7 @@ export function addOutboxCommand(program: Command): void {
   group
     .command("list")
     .description("list the committed messages whose outputs may be unsent")
+    .option("--id <id>", "list only the commit with an output that has this message id")
     .action((flags: OutboxFlags) => withOutbox(flags, runList));
   group
     .command("send")
@@ -79,9 +81,10 @@ async function withOutbox(
 }
 
 async function runList(outbox: Outbox, flags: OutboxFlags): Promise<void> {
-  const entries = await listEntries(outbox);
+  const entries = await listEntries(outbox, flags.id);
   printEntries(entries, flags);
-  if (entries.length === 0) printStatus("No outputs are pending.");
+  if (entries.length === 0)
+    printStatus(`No outputs ${flags.id === undefined ? "" : "with this id "}are pending.`);
   const overdue = entries.filter(({ committedAt }) => committedAt <= Date.now() - overdueMs);
   if (overdue.length > 0)
     throw new CliError(
@@ -110,12 +113,14 @@ async function runSend(outbox: Outbox, flags: OutboxFlags): Promise<void> {
     throw new CliError(`The outputs of ${pluralize(left, "message")} are still pending.`);
 }
 
-async function listEntries({ store }: Outbox): Promise<Entry[]> {
+async function listEntries({ store }: Outbox, outputId?: string): Promise<Entry[]> {
+  const { getOutputId } = await import("../../client/transaction/output.ts");
   const entries: Entry[] = [];
   for (const key of await store.listPending(Number.MAX_SAFE_INTEGER)) {
     const pending = (await store.read(key))?.pending;
     if (!pending) continue;
     const { outputs, ...source } = pending;
+    if (outputId !== undefined && !outputs.map(getOutputId).includes(outputId)) continue;
     entries.push({ key, ...source, destinations: outputs.map(({ destination }) => destination) });
   }
   return entries;

@@ -34,6 +34,18 @@ export interface TransactOptions extends OutboxOptions {
   readonly id?: string | undefined;
   /** How long to wait for the outputs after the commit. Their sends then continue. @default 2000 */
   readonly sendTimeoutMs?: number;
+  /**
+   * Stores what the function returns, as JSON of up to 64 KiB. Every call with this `id` then gets
+   * it as `value`.
+   * @default false
+   */
+  readonly storeResult?: boolean;
+  /**
+   * Describes the request, as a string, a `Uint8Array` or a JSON value. If the `id` has committed
+   * with another one, the call rejects with `FINGERPRINT_MISMATCH`. Only a hash is stored.
+   * @default calls are not compared
+   */
+  readonly fingerprint?: unknown;
 }
 
 /** Describes the one commit of a `transact` id. */
@@ -45,6 +57,30 @@ export interface TransactResult {
   /** Whether some outputs may still be unsent. A sweep sends them later. */
   readonly hasPendingOutputs: boolean;
 }
+
+/** The result of `transact` with `storeResult`. Test `isRefused` to narrow the type of `value`. */
+export type StoredTransactResult<Value, Refusal = never> = TransactResult &
+  (
+    | {
+        /** The function's own writes committed. */
+        readonly isRefused: false;
+        /** What the function returned in the attempt that committed. */
+        readonly value: StoredValue<Value>;
+      }
+    | {
+        /** The writes of `tx.onConditionFailed` committed. */
+        readonly isRefused: true;
+        /** What the function of `tx.onConditionFailed` returned. */
+        readonly value: StoredValue<Refusal>;
+      }
+  );
+
+/** A value after its conversion to JSON and back. A `Date` becomes a string, for example. */
+export type StoredValue<Value> = Value extends { toJSON(): infer Json }
+  ? Json
+  : Value extends string | number | boolean | null | undefined
+    ? Value
+    : { [Key in keyof Value]: StoredValue<Value[Key]> };
 
 /** Configures `sweepOutbox`. */
 export interface SweepOptions extends OutboxOptions {
@@ -62,7 +98,7 @@ export interface SweepResult {
   readonly unsent: number;
 }
 
-/** Collects a handler's writes and outputs. Superseded by `TransactionBuilder`. */
+/** Collects a handler's writes and outputs. Superseded by `TransactionContext`. */
 export interface Transaction {
   /**
    * Adds a `Put`, `Update`, `Delete` or `ConditionCheck`, as `TransactWriteItemsCommand` takes it.
@@ -82,10 +118,7 @@ export interface Transaction {
   publish(topic: string, body: MessageBody, options?: Omit<SendOptions, "signal">): void;
 }
 
-/**
- * The `tx` that a handler receives. Nothing takes effect until the handler returns. Releases add
- * members, so do not implement this type.
- */
+/** A `Transaction` that also takes definitions and a refusal. Superseded by `TransactionContext`. */
 export interface TransactionBuilder extends Transaction {
   /**
    * Adds a message for a queue. Its delay and `timeToLive` count from this call. If a
@@ -113,6 +146,43 @@ export interface TransactionBuilder extends Transaction {
    * @throws SpanMqError `INVALID_ARGUMENT` if it is called twice.
    */
   onConditionFailed(handler: RefusalHandler): void;
+}
+
+/**
+ * The `tx` that a handler receives. Nothing takes effect until the handler returns. Releases add
+ * members, so do not implement this type.
+ *
+ * @typeParam Refusal What the function of `onConditionFailed` returns, for `storeResult`.
+ */
+export interface TransactionContext<Refusal = unknown> extends TransactionBuilder {
+  /**
+   * Like `send`, and returns the message id, so that this transaction can store it. Once it has
+   * committed, `cancelScheduled` takes that id, even if the message has not been sent yet.
+   */
+  sendAndGetId<Schema extends StandardSchema | undefined = undefined>(
+    queue: string | QueueDefinition<NonNullable<Schema>>,
+    body: BodyFor<Schema>,
+    options?: Omit<SendOptions, "signal">,
+  ): string;
+  /** Like `sendAndGetId`, for a topic. */
+  publishAndGetId<Schema extends StandardSchema | undefined = undefined>(
+    topic: string | TopicDefinition<NonNullable<Schema>>,
+    body: BodyFor<Schema>,
+    options?: Omit<SendOptions, "signal">,
+  ): string;
+  /**
+   * Says what to commit instead if one of this transaction's conditions fails. Exactly one of the
+   * two ever commits, so a duplicate cannot succeed after a refusal. With `storeResult`, name the
+   * type that `handler` returns: `transact<Value, Refusal>(…)`.
+   *
+   * @throws SpanMqError `INVALID_ARGUMENT` if it is called twice.
+   */
+  onConditionFailed(
+    handler: (
+      tx: TransactionContext<Refusal>,
+      failedWrites: readonly number[],
+    ) => Refusal | Promise<Refusal>,
+  ): void;
 }
 
 /**

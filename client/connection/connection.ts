@@ -1,4 +1,4 @@
-import { type Destination, parseDestinationOptions } from "../../core/destination/destination.ts";
+import type { Destination } from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import { isTemporary } from "../../core/destination/temporary.ts";
 import type { Consumer, SpanMqConnection } from "../api/connection.ts";
@@ -12,6 +12,7 @@ import { removeDurable, resolveDurableTopic, toSubscriptionKey } from "../consum
 import { waitUntilReady } from "../consumer/ready.ts";
 import { ConsumerRegistry } from "../consumer/registry.ts";
 import { parseDurableOptions, parseSharedOption } from "../consumer/sharing.ts";
+import { withExclusive } from "../consumer/spec.ts";
 import { closedError } from "../errors/errors.ts";
 import { createClose } from "../handling/closing.ts";
 import { serializeBody } from "../message/body.ts";
@@ -200,9 +201,7 @@ export function createConnectionParts(
       checkDestination(queue, "queue");
       checkOptions("consumer", options);
       const destination = parseDestinationOrTemporary(queue, "queue");
-      const exclusive =
-        options?.exclusive ?? parseDestinationOptions(queue)["consumer.exclusive"] === "true";
-      return addConsumer(destination, handler, { ...options, exclusive });
+      return addConsumer(destination, handler, withExclusive(queue, options));
     },
     async subscribe(topic, handler, options) {
       checkOpen();

@@ -158,6 +158,19 @@ async function readHolderHost(
   return holder && (await connectionRows(stateStore).read(holder))?.value.client?.host;
 }
 
+export function subscriptionNotFoundError(broker: string, durable: DurableKey): SpanMqError {
+  const advice = durable.clientID ? "" : ": if it belongs to a client, give connect a clientID";
+  return new SpanMqError(`broker ${broker} has no ${describeSubscription(durable)}${advice}`, {
+    code: "SUBSCRIPTION_NOT_FOUND",
+  });
+}
+
+/** Says why a subscription cannot be removed. */
+export function describeSubscriber({ consumer }: DurableSubscription, connection: string): string {
+  const advice = consumer.shared ? "close all its members first" : "close its subscriber first";
+  return `${describeSubscription(consumer.durable)} is in use by connection ${connection}: ${advice}`;
+}
+
 /** Deletes a durable subscription with its messages, and waits until the broker has done so. */
 export async function removeDurable(
   { config, stateStore, events }: Pick<ConnectionContext, "config" | "stateStore" | "events">,
@@ -166,12 +179,7 @@ export async function removeDurable(
   const id = getDurableId(durable);
   const label = describeSubscription(durable);
   const original = await durableRows(stateStore).read(id);
-  if (!original) {
-    const advice = durable.clientID ? "" : ": if it belongs to a client, give connect a clientID";
-    throw new SpanMqError(`broker ${config.broker} has no ${label}${advice}`, {
-      code: "SUBSCRIPTION_NOT_FOUND",
-    });
-  }
+  if (!original) throw subscriptionNotFoundError(config.broker, durable);
   // The creation time tells this subscription from a later one with the same name.
   const { madeAt } = original.value;
   await approveRemoval(stateStore, original.value);
@@ -183,10 +191,7 @@ export async function removeDurable(
     const subscriber =
       !subscription.ending && (await readSubscriber(stateStore, subscription, Date.now()));
     if (subscriber && elapsedMs >= inUseGraceMs) {
-      const advice = subscription.consumer.shared
-        ? "close all its members first"
-        : "close its subscriber first";
-      const why = `${label} is in use by connection ${subscriber}: ${advice}`;
+      const why = describeSubscriber(subscription, subscriber);
       throw new SpanMqError(why + (await describeHolder(stateStore, durable, why)), {
         code: "SUBSCRIPTION_IN_USE",
       });

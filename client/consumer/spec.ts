@@ -1,5 +1,9 @@
 import { splitComposite } from "../../core/destination/composite.ts";
-import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import {
+  type Destination,
+  parseDestinationOptions,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
 import type { DurableKey } from "../../core/destination/durable-queue.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { ConsumeOptions, SubscribeOptions } from "../api/options.ts";
@@ -10,6 +14,13 @@ import type { Controlled } from "../worker/control.ts";
 export type ConsumerOptions = ConsumeOptions &
   Controlled &
   SubscribeOptions<unknown, boolean | string>;
+
+/** Applies ActiveMQ's `?consumer.exclusive=true`, unless the option is set. */
+export function withExclusive(queue: string, options: ConsumeOptions | undefined): ConsumeOptions {
+  const exclusive =
+    options?.exclusive ?? parseDestinationOptions(queue)["consumer.exclusive"] === "true";
+  return { ...options, exclusive };
+}
 
 /** Converts a consumer's options to the form in which its connection announces it. */
 export function buildSpec(

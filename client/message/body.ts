@@ -9,6 +9,15 @@ export type MessageBody = string | Uint8Array | number | boolean | null | object
 /** Returns the text or bytes to send. Throws if JSON cannot represent the body faithfully. */
 export function serializeBody(body: unknown): string | Uint8Array {
   if (typeof body === "string" || types.isUint8Array(body)) return body;
+  return serializeJson(body, "body", notJsonError);
+}
+
+/** Throws if JSON cannot represent the value faithfully. `name` starts the path of the fault. */
+export function serializeJson(
+  root: unknown,
+  name: string,
+  createError: (detail: string, options?: { readonly cause: unknown }) => SpanMqError,
+): string {
   const paths = new Map<unknown, string>();
 
   /** `value` is the result of `toJSON`, if the original has that method. */
@@ -17,19 +26,19 @@ export function serializeBody(body: unknown): string | Uint8Array {
     const isElement = Array.isArray(this);
     // JSON omits an undefined property, which the consumer also reads as undefined.
     if (value === undefined && parent !== undefined && !isElement) return value;
-    const path = parent === undefined ? "body" : parent + (isElement ? `[${key}]` : `.${key}`);
+    const path = parent === undefined ? name : parent + (isElement ? `[${key}]` : `.${key}`);
     const fault = describeFault(this[key], value);
-    if (fault !== undefined) throw notJsonError(`${path} is ${fault}`);
+    if (fault !== undefined) throw createError(`${path} is ${fault}`);
     if (typeof value === "object" && value !== null) paths.set(value, path);
     return value;
   }
 
   try {
-    return toXmlSafeJson(body, check);
+    return toXmlSafeJson(root, check);
   } catch (cause) {
     if (cause instanceof SpanMqError) throw cause;
     // A cycle, too much nesting, or a getter or `toJSON` that threw.
-    throw notJsonError(describeFailure(cause), { cause });
+    throw createError(describeFailure(cause), { cause });
   }
 }
 

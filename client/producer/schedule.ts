@@ -14,6 +14,10 @@ import type { SendOptions } from "../message/outgoing.ts";
 /** An earlier `deliverAt` is a mistake, such as a time in seconds or a duration. */
 const earliestDeliveryTime = Date.UTC(2000, 0);
 
+const backdateKey = Symbol("backdate");
+
+type ScheduleOptions = SendOptions & { readonly [backdateKey]?: number };
+
 /**
  * Applies `delayMs`, `deliverAt` or ActiveMQ's scheduling properties to a new message.
  *
@@ -41,6 +45,11 @@ export function applySchedule(
   return applyStrictSchedule(message, options, requireFeature, now);
 }
 
+/** Returns options with which a scheduled message counts as sent at an earlier time. */
+export function backdateIfScheduled(options: SendOptions, sentAt: number): ScheduleOptions {
+  return options.deliverAt === undefined ? options : { ...options, [backdateKey]: sentAt };
+}
+
 /** Returns a function that reports the first `delay` that is ignored. */
 export function createIgnoredDelayReporter(
   onProblem: (problem: Error) => void,
@@ -56,7 +65,7 @@ export function createIgnoredDelayReporter(
 
 function applyStrictSchedule(
   message: ProducerMessage,
-  options: SendOptions,
+  options: ScheduleOptions,
   requireFeature: RequireFeature,
   now: number,
 ): ProducerMessage {
@@ -80,7 +89,21 @@ function applyStrictSchedule(
         "timeToLive counts from the send, so add the delay to it",
     );
   requireFeature("scheduled", "scheduled delivery");
-  return scheduled;
+  const sentAt = options[backdateKey];
+  return sentAt === undefined ? scheduled : backdate(scheduled, Math.min(sentAt, now), now);
+}
+
+function backdate(message: ProducerMessage, sentAt: number, now: number): ProducerMessage {
+  const { expiration, deliveryTime = 0 } = message;
+  if (deliveryTime <= sentAt) return message;
+  return {
+    ...message,
+    timestamp: sentAt,
+    // The broker looks for a cancellation only if a message is not yet due when it arrives.
+    delayMs: 1,
+    // It counts `expiration - timestamp` from the arrival, so both move together.
+    ...(expiration && { expiration: expiration - (now - sentAt) }),
+  };
 }
 
 function readScheduleOptions(options: SendOptions): Schedule | undefined {

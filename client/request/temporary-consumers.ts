@@ -9,7 +9,7 @@ import { TaskSet } from "../async/tasks.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import { defaultConcurrency } from "../consumer/consumer.ts";
 import { deadLetterUnrecoverable } from "../consumer/redelivery.ts";
-import { isUnrecoverable, SpanMqError } from "../errors/errors.ts";
+import { invalidArgument, isUnrecoverable, SpanMqError } from "../errors/errors.ts";
 import { createClose, runHandler } from "../handling/closing.ts";
 import { type Outcome, toOutcome } from "../handling/outcome.ts";
 import type { MessageHandler } from "../message/handler.ts";
@@ -51,12 +51,7 @@ export class TemporaryConsumers {
   ): Consumer {
     checkConsumerArguments(handler, options);
     const { priority = 0, concurrency = defaultConcurrency, noLocal, signal } = options;
-    if (options.exclusive) {
-      throw new SpanMqError(
-        "a temporary queue has no exclusive consumers: open only one consumer",
-        { code: "INVALID_ARGUMENT" },
-      );
-    }
+    checkTemporaryOptions(options);
     const selector = checkSelector(options.selector);
     signal?.throwIfAborted();
     const matchesSelector = selector === undefined ? () => true : compileSelector(selector);
@@ -150,6 +145,11 @@ export class TemporaryConsumers {
     consumer.control?.stop("closed");
     this.#consumers.delete(consumer);
   }
+}
+
+export function checkTemporaryOptions({ exclusive }: ConsumeOptions): void {
+  if (exclusive)
+    throw invalidArgument("a temporary queue has no exclusive consumers: open only one consumer");
 }
 
 function isOpen({ stopping }: TemporaryConsumer): boolean {

@@ -47,11 +47,7 @@ export class TemporaryDestinations {
     const control = options[controlOption];
     if (control) this.#inbox.reportHealthTo(control);
     if (consumers) return consumers.add(handler, options);
-    throw new SpanMqError(
-      `${name} has been deleted or belongs to another connection: only the connection that ` +
-        "created a temporary destination can consume it",
-      { code: "DESTINATION_NOT_FOUND" },
-    );
+    throw unknownTemporaryError(name);
   }
 
   /** Deletes every destination and waits for the running handlers. */
@@ -65,4 +61,12 @@ export class TemporaryDestinations {
     await this.#consumersByName.get(name)?.stopAll();
     this.#consumersByName.delete(name);
   }
+}
+
+export function unknownTemporaryError(name: string): SpanMqError {
+  return new SpanMqError(
+    `${name} has been deleted or belongs to another connection: only the connection that ` +
+      "created a temporary destination can consume it",
+    { code: "DESTINATION_NOT_FOUND" },
+  );
 }

@@ -1,5 +1,5 @@
 import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
-import type { RefusalHandler, TransactionBuilder } from "../api/transaction.ts";
+import type { TransactionContext } from "../api/transaction.ts";
 import { type Definition, prepareSend } from "../definition/define.ts";
 import { invalidArgument, SpanMqError } from "../errors/errors.ts";
 import { toOutcome } from "../handling/outcome.ts";
@@ -7,7 +7,7 @@ import type { SendOptions } from "../message/outgoing.ts";
 import type { TransactionHost } from "./host.ts";
 import { type Identity, identifyByTopic } from "./identity.ts";
 import type { Outbox } from "./outbox.ts";
-import { createOutput } from "./output.ts";
+import { createOutput, getOutputId } from "./output.ts";
 import type { Commit, Output } from "./store.ts";
 import { type ConditionError, checkTransaction, checkWrite, isWrite } from "./writes.ts";
 
@@ -15,7 +15,8 @@ export interface Later {
   readonly later: number;
 }
 
-type Fill = (tx: TransactionBuilder) => unknown;
+type Fill = (tx: TransactionContext) => unknown;
+type RefusalHandler = Parameters<TransactionContext["onConditionFailed"]>[0];
 
 /** One try to commit a message, or a call of `transact`. */
 interface Attempt {
@@ -25,18 +26,23 @@ interface Attempt {
   readonly signal?: AbortSignal | undefined;
   /** Wraps each call to the store. */
   withoutTimeout<T>(work: () => Promise<T>): Promise<T>;
+  /** Returns the commit's `attempt`, which can include what the handler returned. */
+  recordCall?(result: unknown): string;
 }
 
 /** A DynamoDB transaction has 100 actions, and the commit's row takes one. */
 const maxWrites = 99;
-/** A DynamoDB item holds 400 KiB. The rest is for the row's other fields. */
+/** A DynamoDB item holds 400 KiB. The rest is for the row's other fields, except a stored result. */
 const maxOutputBytes = 390 * 1_024;
+/** Holds the record of a call without its result. */
+const callRecordBytes = 256;
 
 interface Effects {
   /** What the handler returned. */
   readonly result: unknown;
   readonly writes: readonly TransactWriteItem[];
   readonly outputs: readonly Output[];
+  readonly outputBytes: number;
   readonly onRefusal: RefusalHandler | undefined;
 }
 
@@ -79,14 +85,16 @@ async function fillAndCommit(
 ): Promise<Commit | Later> {
   const { outbox, identity, signal, withoutTimeout } = attempt;
   await outbox.host.context.watch?.refresh();
-  const { result, writes, outputs, onRefusal } = await collectEffects(outbox.host, fill);
+  const effects = await collectEffects(outbox.host, fill);
+  const { result, writes, outputs, onRefusal } = effects;
   const outcome = toOutcome(result);
   if (outcome !== "acknowledge") return outcome;
   // A handler that ran out of time may have stopped halfway.
   signal?.throwIfAborted();
   checkTransaction(writes);
   const { network, broker } = outbox.host.context.config;
-  const { key, scope, messageId, details } = identity;
+  const { key, scope, messageId } = identity;
+  const details = getDetails(attempt, effects);
   const pending = { network, broker, scope, messageId, committedAt: Date.now(), outputs };
   const commit = { key, ...details, ...refusal, ...(outputs.length > 0 && { pending }) };
   try {
@@ -98,16 +106,24 @@ async function fillAndCommit(
   }
 }
 
+function getDetails({ identity, recordCall }: Attempt, effects: Effects): Identity["details"] {
+  if (!recordCall) return identity.details;
+  const attempt = recordCall(effects.result);
+  const bytes = effects.outputBytes + Buffer.byteLength(attempt);
+  if (bytes <= maxOutputBytes + callRecordBytes) return { attempt };
+  throw limitError(
+    `${maxOutputBytes} bytes of outputs and result together, and this one has ${bytes}: ` +
+      "store large data elsewhere, and use its key",
+  );
+}
+
 /** `instanceof` would miss the error of a fake connection from a second copy of this package. */
 function isConditionError(error: unknown): error is ConditionError {
   return (error as ConditionError).code === "CONDITION_FAILED";
 }
 
 /** Runs a handler, and returns validated copies of what it asked for. Calls no AWS service. */
-export async function collectEffects(
-  host: TransactionHost,
-  run: (tx: TransactionBuilder) => unknown,
-): Promise<Effects> {
+export async function collectEffects(host: TransactionHost, run: Fill): Promise<Effects> {
   const writes: TransactWriteItem[] = [];
   const outputs: Output[] = [];
   const validations: (() => Promise<void>)[] = [];
@@ -135,7 +151,7 @@ export async function collectEffects(
     destination: string | Definition,
     input: unknown,
     options?: SendOptions,
-  ): void {
+  ): Output {
     checkOpen();
     const { name, body, validate } = prepareSend(destination, input);
     const output = createOutput(host, kind, name, body, options ?? {});
@@ -148,6 +164,7 @@ export async function collectEffects(
     outputBytes = bytes;
     outputs.push(output);
     if (validate) validations.push(validate);
+    return output;
   }
 
   function onConditionFailed(handler: RefusalHandler): void {
@@ -162,14 +179,17 @@ export async function collectEffects(
     result = await run({
       write,
       onConditionFailed,
-      send: addOutput.bind(undefined, "queue"),
-      publish: addOutput.bind(undefined, "topic"),
+      // Handlers return these calls, so the result must stay `undefined`.
+      send: (queue, body, options) => void addOutput("queue", queue, body, options),
+      publish: (topic, body, options) => void addOutput("topic", topic, body, options),
+      sendAndGetId: (...send) => getOutputId(addOutput("queue", ...send)),
+      publishAndGetId: (...send) => getOutputId(addOutput("topic", ...send)),
     });
   } finally {
     isOpen = false;
   }
   await Promise.all(validations.map((validate) => validate()));
-  return { result, writes, outputs, onRefusal };
+  return { result, writes, outputs, outputBytes, onRefusal };
 }
 
 function limitError(limit: string): SpanMqError {

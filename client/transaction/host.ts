@@ -18,6 +18,8 @@ export interface TransactionHost {
   readonly createStore?: () => CommitStore;
   /** Lets a fake connection, which has no network file, accept any destination. */
   readonly declare?: (destination: Destination) => void;
+  /** Sends a commit's outputs one at a time, so that a fake connection lists them in order. */
+  readonly sendsInOrder?: boolean;
 }
 
 /** Returns a member to spread into a connection. A function keeps credentials out of logs. */

@@ -50,8 +50,8 @@ export function identifyByTopic(identity: Identity): Identity {
 }
 
 /** Identifies a call of `transact`. Its key has one part, so it cannot be that of a message. */
-export function identifyCall(id: string, attempt: string): Identity {
-  return { key: toKey(id), scope: transactScope, messageId: id, details: { attempt } };
+export function identifyCall(id: string): Identity {
+  return { key: toKey(id), scope: transactScope, messageId: id, details: {} };
 }
 
 function toKey(...parts: readonly string[]): string {

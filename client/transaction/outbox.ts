@@ -5,6 +5,7 @@ import { groupBy } from "../../core/group-by.ts";
 import type { Connection } from "../api/connection.ts";
 import { SpanMqError, type SpanMqErrorCode } from "../errors/errors.ts";
 import { chooseSendMethod, isFifoDestination } from "../message/outgoing.ts";
+import { backdateIfScheduled } from "../producer/schedule.ts";
 import { createDynamoCommitStore } from "./dynamo-store.ts";
 import { restoreGatewayFields } from "./gateway-output.ts";
 import { getHost, type TransactionHost } from "./host.ts";
@@ -58,8 +59,13 @@ export async function sendOutputs(outbox: Outbox, commit: Commit): Promise<void>
     });
     throw pendingError(outbox, pending, cause);
   }
-  const sequences = [...groupBy(pending.outputs, getSequence).values()];
-  const results = await Promise.allSettled(sequences.map((each) => sendInOrder(outbox, each)));
+  const { outputs, committedAt } = pending;
+  const sequences = outbox.host.sendsInOrder
+    ? [outputs]
+    : [...groupBy(outputs, getSequence).values()];
+  const results = await Promise.allSettled(
+    sequences.map((each) => sendInOrder(outbox, each, committedAt)),
+  );
   const failures = results.filter((result) => result.status === "rejected");
   const failure = failures.find(({ reason }) => !isRefusal(reason)) ?? failures[0];
   if (failure) throw pendingError(outbox, pending, failure.reason);
@@ -89,10 +95,15 @@ export function isOrdered({ destination }: Output): boolean {
 async function sendInOrder(
   { connection, host }: Outbox,
   outputs: readonly Output[],
+  committedAt: number,
 ): Promise<void> {
   for (const output of outputs) {
     const method = chooseSendMethod(output.destination);
-    const options = restoreGatewayFields(output, toSendOptions(output));
+    // A cancellation covers only earlier sends, and can precede this one. A gateway's output
+    // already has its producer's timestamp.
+    const options = output.gatewayFields
+      ? restoreGatewayFields(output, toSendOptions(output))
+      : backdateIfScheduled(toSendOptions(output), committedAt);
     try {
       await connection[method](output.destination, toSendBody(output), options);
     } catch (error) {

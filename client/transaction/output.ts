@@ -1,10 +1,16 @@
 // Converts between the arguments of a send and the form in which a commit stores them.
 
 import { randomUUID } from "node:crypto";
+import { sha256 } from "../../aws/crypto/keys.ts";
 import { hasLargeMessages } from "../../core/config/large-messages.ts";
 import { includesTopic } from "../../core/destination/composite.ts";
-import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
+import {
+  type Destination,
+  toDestination,
+  toDestinationKey,
+} from "../../core/destination/destination.ts";
 import { mapValues } from "../../core/map-values.ts";
+import { deriveMessageId } from "../../core/message/deduplication.ts";
 import { encodeProducer, type ProducerMessage } from "../../core/message/encode/encode.ts";
 import { toPublication } from "../../core/message/formats/publication.ts";
 import type { PropertyValue } from "../../core/message/message.ts";
@@ -67,6 +73,11 @@ export function toStoredBody(body: string | Uint8Array): Output["body"] {
   return typeof body === "string"
     ? { text: body }
     : { base64: Buffer.from(body).toString("base64") };
+}
+
+/** Returns the id that the broker gives to every send of an output. */
+export function getOutputId({ destination, options }: Output): string {
+  return deriveMessageId(toDestination(destination), options.deduplicationId as string, sha256);
 }
 
 export function toSendBody({ body }: Output): string | Uint8Array {

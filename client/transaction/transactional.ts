@@ -1,4 +1,4 @@
-import type { TransactionalOptions, TransactionBuilder } from "../api/transaction.ts";
+import type { TransactionalOptions, TransactionContext } from "../api/transaction.ts";
 import { invalidArgument, type SpanMqError } from "../errors/errors.ts";
 import type { ReceivedMessage, SpanMqMessage } from "../message/received.ts";
 import { getSignalSource, type WorkerMessage } from "../message/signal.ts";
@@ -27,7 +27,7 @@ import type { Commit } from "./store.ts";
  * await connection.consume("queue://payments", pay);
  */
 export function transactional<Message extends ReceivedMessage = SpanMqMessage>(
-  handler: (message: Message & WorkerMessage, tx: TransactionBuilder) => unknown,
+  handler: (message: Message & WorkerMessage, tx: TransactionContext) => unknown,
   options: TransactionalOptions,
 ): (message: Message) => Promise<{ readonly later: number } | undefined> {
   checkOutboxOptions("transactional", options);
@@ -50,7 +50,7 @@ export function transactional<Message extends ReceivedMessage = SpanMqMessage>(
  * outputs.
  */
 function createHandler<Message extends ReceivedMessage>(
-  handler: (message: Message, tx: TransactionBuilder) => unknown,
+  handler: (message: Message, tx: TransactionContext) => unknown,
   { connection, table, scope }: TransactionalOptions,
 ): (message: Message) => Promise<Later | undefined> {
   const outbox = openOutbox(connection, table);

@@ -90,6 +90,8 @@ const knownOptions = {
     connection: true,
     id: true,
     sendTimeoutMs: true,
+    storeResult: true,
+    fingerprint: true,
   }),
   sweepOutbox: listKeys<SweepOptions>({
     table: true,

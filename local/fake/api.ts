@@ -56,7 +56,7 @@ export interface FakeClient extends Client, Omit<FakeConnection, keyof Client> {
 
 /** A connection without a broker. Superseded by `FakeClient`. */
 export interface FakeConnection extends WorkerConnection {
-  /** Every accepted send, publish, request and reply, including repeats of a `deduplicationId`. */
+  /** Each accepted message in the order of the calls, including repeats of a `deduplicationId`. */
   readonly sent: readonly SentMessage[];
   /** The writes that transactions have committed. No table receives or evaluates them. */
   readonly writes: readonly TransactWriteItem[];

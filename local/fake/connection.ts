@@ -5,7 +5,7 @@ import { withWorkers } from "../../client/connection/workers.ts";
 import { parseBrowseOptions } from "../../client/consumer/browse.ts";
 import { toSubscriptionKey } from "../../client/consumer/durable.ts";
 import { parseDurableOptions, parseSharedOption } from "../../client/consumer/sharing.ts";
-import { buildSpec, type ConsumerOptions } from "../../client/consumer/spec.ts";
+import { buildSpec, type ConsumerOptions, withExclusive } from "../../client/consumer/spec.ts";
 import type { Definition } from "../../client/definition/define.ts";
 import { closedError, invalidArgument } from "../../client/errors/errors.ts";
 import { serializeBody } from "../../client/message/body.ts";
@@ -19,6 +19,8 @@ import { checkMessageId, listMeanings } from "../../client/producer/cancel.ts";
 import type { Inbox } from "../../client/request/inbox.ts";
 import { sendReply } from "../../client/request/reply.ts";
 import { Requester } from "../../client/request/requester.ts";
+import { checkTemporaryOptions } from "../../client/request/temporary-consumers.ts";
+import { unknownTemporaryError } from "../../client/request/temporary-destinations.ts";
 import { exposeHost } from "../../client/transaction/host.ts";
 import { ConditionError, getAction } from "../../client/transaction/writes.ts";
 import { guardProblemListener } from "../../client/warnings/listener.ts";
@@ -27,7 +29,12 @@ import { createOptionChecker } from "../../client/warnings/unknown-options.ts";
 import { prepareBatchWorker } from "../../client/worker/handlers.ts";
 import { toDestinationText } from "../../core/destination/definition.ts";
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
-import { buildTemporaryDestination, type TemporaryKind } from "../../core/destination/temporary.ts";
+import type { DurableKey } from "../../core/destination/durable-queue.ts";
+import {
+  buildTemporaryDestination,
+  isTemporary,
+  type TemporaryKind,
+} from "../../core/destination/temporary.ts";
 import { decodeTestMessage, type TestMessage, withDefinedBody } from "../events/builders.ts";
 import type {
   FakeClient,
@@ -39,6 +46,7 @@ import type {
 import { createMemoryCommitStore } from "./commit-store.ts";
 import { FakeConsumers } from "./consumers.ts";
 import { RecordingSender } from "./sender.ts";
+import { FakeSubscriptions } from "./subscriptions.ts";
 
 /** Joins the real client's checks, requests and worker controls to a broker that does nothing. */
 export function createFakeConnection(settings: FakeConnectionOptions): FakeClient {
@@ -56,12 +64,22 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
   const replyConsumers = new FakeConsumers(onProblem);
   const sender = new RecordingSender(settings, onProblem);
   const { context, client, sent } = sender;
+  const subscriptions = new FakeSubscriptions(context.config.broker, context.id, () =>
+    consumers.listSubscribers(),
+  );
+  const temporaryNames = new Set<string>();
   let temporaryCount = 0;
+  let subscriberCount = 0;
+  let isClosing = false;
   let isClosed = false;
   const replyQueue = createTemporary("temp-queue").name;
   const requester = new Requester(
     {
-      consume: async (queue, handler) => replyConsumers.add(parseEitherKind(queue), handler, {}),
+      consume: async (queue, handler) => {
+        const destination = parseEitherKind(queue);
+        checkTemporary(destination, {});
+        return replyConsumers.add(destination, handler, {});
+      },
       async send(method, destination, body, options, getReplyTo) {
         // Every request names its reply queue, so the inbox is never used.
         await getReplyTo({ context, inbox: {} as Inbox });
@@ -95,25 +113,51 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
     destination: Destination,
     handler: Handler<never>,
     options: ConsumerOptions,
+    durable?: DurableKey,
   ): Consumer {
+    checkNotClosing();
     checkOptions("consumer", options);
-    return consumers.add(destination, handler, options);
+    checkTemporary(destination, options);
+    options.signal?.throwIfAborted();
+    if (!durable) return consumers.add(destination, handler, options);
+    const spec = buildSpec(`c${++subscriberCount}`, destination, options, durable);
+    const subscriber = { ...spec, durable };
+    subscriptions.claim(subscriber);
+    return consumers.add(destination, handler, options, subscriber);
+  }
+
+  function checkTemporary(destination: Destination, options: ConsumerOptions): void {
+    if (!isTemporary(destination)) return;
+    const name = toDestinationKey(destination);
+    if (!temporaryNames.has(name)) throw unknownTemporaryError(name);
+    checkTemporaryOptions(options);
   }
 
   function createTemporary(kind: TemporaryKind): TemporaryDestination {
-    checkOpen();
+    checkNotClosing();
     temporaryCount += 1;
     const owner = { broker: context.config.broker, connection: context.id };
     const destination = buildTemporaryDestination(kind, owner, temporaryCount);
-    const remove = (): Promise<void> => consumers.removeAll(destination);
-    return { name: toDestinationKey(destination), delete: remove, [Symbol.asyncDispose]: remove };
+    const name = toDestinationKey(destination);
+    temporaryNames.add(name);
+    function remove(): Promise<void> {
+      temporaryNames.delete(name);
+      return consumers.removeAll(destination);
+    }
+    return { name, delete: remove, [Symbol.asyncDispose]: remove };
   }
 
+  function checkNotClosing(): void {
+    if (isClosing) throw closedError();
+  }
+
+  /** For the calls that handlers may still make while the connection is closing. */
   function checkOpen(): void {
     if (isClosed) throw closedError();
   }
 
   async function close(): Promise<void> {
+    isClosing = true;
     await consumers.close();
     isClosed = true;
     requester.close();
@@ -148,27 +192,28 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
     },
     async consume(queue, handler, options = {}) {
       checkDestination(queue, "queue");
-      return addConsumer(parseDestinationOrTemporary(queue, "queue"), handler, options);
+      const destination = parseDestinationOrTemporary(queue, "queue");
+      return addConsumer(destination, handler, withExclusive(queue, options));
     },
     async subscribe(topic, handler, options = {}) {
       checkDestination(topic);
       const destination = parseDestinationOrTemporary(topic, "topic");
-      parseSharedOption(context, destination, options);
-      return addConsumer(destination, handler, options);
+      const shared = parseSharedOption(context, destination, options);
+      return addConsumer(destination, handler, options, shared);
     },
     async subscribeDurable(topic, name, handler, options = {}) {
       checkDestination(topic);
       const durable = parseDurableOptions(context, name, options);
-      const destination = parseDestinationOrThrow(topic, "topic");
-      // Refuses a composite that includes a queue.
-      buildSpec(name, destination, options, durable);
-      return addConsumer(destination, handler, options);
+      return addConsumer(parseDestinationOrThrow(topic, "topic"), handler, options, durable);
     },
     async unsubscribe(name) {
       checkOpen();
-      toSubscriptionKey(context.clientID, name);
+      subscriptions.remove(toSubscriptionKey(context.clientID, name));
     },
-    ready: client.ready,
+    async ready(options) {
+      checkNotClosing();
+      await client.ready(options);
+    },
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -189,6 +234,7 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
       context,
       createStore: () => createMemoryCommitStore(applyWrites),
       declare: (destination) => sender.declare(destination),
+      sendsInOrder: true,
     }),
     sent,
     writes,

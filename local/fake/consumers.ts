@@ -4,7 +4,7 @@ import { checkSelector } from "../../client/api/validation.ts";
 import { TaskSet } from "../../client/async/tasks.ts";
 import { defaultConcurrency } from "../../client/consumer/consumer.ts";
 import type { ConsumerOptions } from "../../client/consumer/spec.ts";
-import { closedError, isUnrecoverable, SpanMqError } from "../../client/errors/errors.ts";
+import { isUnrecoverable, SpanMqError } from "../../client/errors/errors.ts";
 import { runHandler } from "../../client/handling/closing.ts";
 import { BatchFailure, toOutcome } from "../../client/handling/outcome.ts";
 import type { Handler, MessageHandler } from "../../client/message/handler.ts";
@@ -14,11 +14,13 @@ import { type Destination, toDestinationKey } from "../../core/destination/desti
 import { isFifo } from "../../core/destination/fifo.ts";
 import { compileFilter } from "../../core/destination/filter.ts";
 import type { Message } from "../../core/message/message.ts";
+import type { DurableConsumer } from "../../core/presence/durable.ts";
 import { compileSelector } from "../../core/selector/compile.ts";
 import type { FakeDelivery } from "./api.ts";
 
 interface FakeConsumer {
   readonly destination: Destination;
+  readonly subscriber: DurableConsumer | undefined;
   readonly handler: MessageHandler;
   readonly accepts: (message: Message) => boolean;
   readonly control: WorkerControl | undefined;
@@ -39,18 +41,22 @@ const skipped: FakeDelivery = { outcome: "skipped" };
 export class FakeConsumers {
   readonly #consumers = new Set<FakeConsumer>();
   readonly #onProblem: (problem: Error) => void;
-  #isClosed = false;
 
   constructor(onProblem: (problem: Error) => void) {
     this.#onProblem = onProblem;
   }
 
-  add(destination: Destination, handler: Handler<never>, options: ConsumerOptions): Consumer {
-    if (this.#isClosed) throw closedError();
-    options.signal?.throwIfAborted();
+  /** @param subscriber Describes a consumer of a durable or shared subscription. */
+  add(
+    destination: Destination,
+    handler: Handler<never>,
+    options: ConsumerOptions,
+    subscriber?: DurableConsumer,
+  ): Consumer {
     const selector = checkSelector(options.selector);
     const consumer: FakeConsumer = {
       destination,
+      subscriber,
       handler: handler as MessageHandler,
       accepts: selector === undefined ? () => true : compileSelector(selector),
       control: options[controlOption],
@@ -87,12 +93,15 @@ export class FakeConsumers {
     });
   }
 
+  listSubscribers(): DurableConsumer[] {
+    return [...this.#consumers].flatMap(({ subscriber }) => subscriber ?? []);
+  }
+
   async removeAll(destination: Destination): Promise<void> {
     await Promise.all(this.#find(destination).map((consumer) => this.#stop(consumer)));
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     await Promise.all([...this.#consumers].map((consumer) => this.#stop(consumer)));
   }
 

@@ -23,6 +23,9 @@ export class RecordingSender {
   /** Only its sending half works. */
   readonly client: Pick<SpanMqConnection, "send" | "publish" | "ready" | "close">;
   readonly #declared = { queues: [] as string[], topics: [] as string[] };
+  /** For each message in `sent`, the number of its call. */
+  readonly #callNumbers: number[] = [];
+  #callCount = 0;
 
   constructor(
     { clientID, largeMessages }: FakeConnectionOptions,
@@ -64,10 +67,15 @@ export class RecordingSender {
     this.declare(destination);
     const body = serializeBody(given);
     const message = decodeTestMessage(destination, { ...options, body });
-    const recorded = { options: { ...options } };
+    // Options with symbols for keys are internal.
+    const recorded = { options: Object.fromEntries(Object.entries(options ?? {})) };
+    const callNumber = ++this.#callCount;
     const id = await this.client[method](name, body, options);
     const sent = Object.assign(toReceivedMessage({ ...message, id }, 1), recorded);
-    this.sent.push(sent);
+    // Concurrent sends can be accepted in any order.
+    const index = this.#callNumbers.findLastIndex((other) => other < callNumber) + 1;
+    this.#callNumbers.splice(index, 0, callNumber);
+    this.sent.splice(index, 0, sent);
     return sent;
   }
 }

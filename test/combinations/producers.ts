@@ -43,8 +43,10 @@ async function openClient(world: World, broker: Broker, destination: string): Pr
           entry,
           connection.request(destination, entry.body, requestOptions),
         );
-      if (sendsWithTransact(world.plan))
-        return sendTwiceWithTransact(world, broker, connection, entry);
+      if (sendsWithTransact(world.plan)) {
+        ids.set(entry, await sendTwiceWithTransact(world, broker, connection, entry));
+        return;
+      }
       const { body, groupId, delayMs, timeToLive, deduplicationId } = entry;
       const options = { groupId, delayMs, timeToLive, deduplicationId } as SendOptions;
       ids.set(entry, await connection[method](destination, body, options).catch(acceptUnprotected));

@@ -11,31 +11,32 @@ import { getTable } from "./network.ts";
 import type { Broker, Plan } from "./plan.ts";
 import type { World } from "./world.ts";
 
-/** An output is never large or a request, and its sender gets no id to cancel. */
+/** An output is never large or a request. */
 export function sendsWithTransact({ usesTransactions, producer, message }: Plan): boolean {
-  return (
-    usesTransactions &&
-    producer === "client" &&
-    !["large", "request", "cancelled"].includes(message)
-  );
+  return usesTransactions && producer === "client" && !["large", "request"].includes(message);
 }
 
-/** Calls `transact` twice with one id, so the ledger sees a repeat unless the commit prevents it. */
+/**
+ * Calls `transact` twice with one id, so the ledger sees a repeat unless the commit prevents it.
+ * Returns the message id that the second call reads from the stored result.
+ */
 export async function sendTwiceWithTransact(
   { plan }: World,
   broker: Broker,
   connection: Connection,
   { label, body, groupId, delayMs, timeToLive, deduplicationId }: Entry,
-): Promise<void> {
+): Promise<string> {
   const options = { groupId, delayMs, timeToLive, deduplicationId } as SendOptions;
-  for (const _ of [1, 2])
-    await transact(
+  const call = () =>
+    transact(
       (tx) =>
         plan.isTopic
-          ? tx.publish(plan.destination, body, options)
-          : tx.send(plan.destination, body, options),
-      { table: getTable(broker), connection, id: label, sendTimeoutMs: 60_000 },
+          ? tx.publishAndGetId(plan.destination, body, options)
+          : tx.sendAndGetId(plan.destination, body, options),
+      { table: getTable(broker), connection, id: label, sendTimeoutMs: 60_000, storeResult: true },
     );
+  await call();
+  return (await call()).value;
 }
 
 /** Handles each message twice, and replies with an output. */

@@ -5,7 +5,7 @@ import {
   type SpanMqError,
   type SpanMqErrorCode,
   sweepOutbox,
-  type TransactionBuilder,
+  type TransactionContext,
   transact,
   type WorkerConnection,
 } from "../../client/index.ts";
@@ -30,7 +30,7 @@ const put = (id: string, bytes = 0) => ({
   Put: { TableName: "t", Item: { id: { S: id }, data: { L: [{ S: "x".repeat(bytes) }] } } },
 });
 const commit =
-  (fill: (tx: TransactionBuilder) => unknown, options = {}): Call =>
+  (fill: (tx: TransactionContext) => unknown, options = {}): Call =>
   (connection) =>
     transact(fill, { table: "once", connection, ...options });
 const write = (...items: object[]) => commit((tx) => items.forEach(tx.write));
@@ -47,6 +47,8 @@ const calls: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Call>>> 
     "a send": (c) => c.send("q", "m"),
     "null options": (c) => c.consume("q", ignore, null as never),
     "99 writes": puts(99),
+    "a result of 64 KiB": commit(() => "x".repeat(64 * 1_024 - 2), { storeResult: true }),
+    "a result that is not JSON, and not stored": commit(() => new Map()),
     "an item of 399 KiB": puts(1, 399 * 1_024),
     "one key in two tables": write(update, { Delete: { TableName: "u", Key } }),
   },
@@ -72,6 +74,8 @@ const calls: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Call>>> 
     "a write without an action": write(update.Update),
     "a plain value in a write": write({ Put: { TableName: "t", Item: { id: "a" } } }),
     "two alternatives": commit((tx) => [ignore, ignore].forEach(tx.onConditionFailed)),
+    "a fingerprint that is not JSON": commit(ignore, { fingerprint: { amount: 1n } }),
+    "a storeResult that is not a boolean": commit(ignore, { storeResult: "false" }),
     "an empty transaction id": commit(ignore, { id: "" }),
     "a transaction id of 257 characters": commit(ignore, { id: "x".repeat(257) }),
     "a sweep without a table": (connection) => sweepOutbox({ connection } as never),
@@ -94,7 +98,10 @@ const calls: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Call>>> 
     "a subscriber's selector": (c) => c.subscribe("t", ignore, { selector: "a =" }),
     "a browser's selector": (c) => c.browse("q", { selector: "a =" }),
   },
-  INVALID_RESULT: { "postponing a transaction": commit(() => ({ later: 1 })) },
+  INVALID_RESULT: {
+    "postponing a transaction": commit(() => ({ later: 1 })),
+    "a stored result that is not JSON": commit(() => new Map(), { storeResult: true }),
+  },
   MESSAGE_TOO_LARGE: {
     "a send of 1 MiB": (c) => c.send("q", "x".repeat(1_024 * 1_024)),
     "a publish of 250 kB": (c) => c.publish("t", "x".repeat(250_000)),
@@ -104,6 +111,11 @@ const calls: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Call>>> 
     "two updates of one item": write(update, update),
     "a put and an update of one item": write(put("a"), update),
     "two equal puts": write(put("a"), put("a")),
+    "a result above 64 KiB": commit(() => "é".repeat(32 * 1_024), { storeResult: true }),
+    "outputs and a result above 390 KiB": commit(
+      (tx) => tx.sendAndGetId("q", "x".repeat(350_000)) + "x".repeat(60_000),
+      { storeResult: true },
+    ),
     "100 writes": puts(100),
     "an item of 401 KiB": puts(1, 401 * 1_024),
     "writes above 4 MiB": puts(11, 399 * 1_024),

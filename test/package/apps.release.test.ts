@@ -105,7 +105,7 @@ describe("an app made by cdk init", () => {
 
     test("compiles and passes its unit tests", async () => {
       await orders.run(["npm", "run", "types"]);
-      expect(await orders.run(["npm", "test"])).toMatch(/pass 6\b/);
+      expect(await orders.run(["npm", "test"])).toMatch(/pass 7\b/);
     });
 
     test("synthesises functions that load without node_modules", async () => {

@@ -31,6 +31,11 @@ test("stores and sends an order once, even if it is posted twice", async () => {
   });
 });
 
+test("refuses another order with the same id", async () => {
+  const { statuses, stored } = await post(order, { ...order, amount: 30 });
+  assert.deepEqual({ statuses, stored }, { statuses: [201, 422], stored: ["o-1"] });
+});
+
 test("stores and sends nothing for an invalid order", async () => {
   assert.deepEqual(await post({ ...order, amount: -1 }), { statuses: [400], stored: [], sent: [] });
 });

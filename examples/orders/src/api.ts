@@ -1,5 +1,5 @@
 import { Hono } from "hono";
-import { type Client, transact } from "spanmq";
+import { type Client, type SpanMqError, transact } from "spanmq";
 import { Order, queues } from "./order.ts";
 import { log, tracer } from "./telemetry.ts";
 
@@ -17,17 +17,20 @@ export function createApi(connection: Client, reminderDelayMs = oneDayMs): Hono 
     const { data: order, error } = Order.safeParse(await c.req.json().catch(() => undefined));
     if (!order) return c.json({ issues: error.issues }, 400);
     // The row and both messages commit together. A caller can repeat a request that failed.
-    const { isNew } = await transact(
+    const result = await transact(
       (tx) => {
         const Item = { id: { S: order.id }, order: { S: JSON.stringify(order) } };
         tx.write({ Put: { TableName: ORDERS_TABLE, Item } });
         tx.send(queues.orders, order);
         tx.send(queues.reminders, order, { delayMs: reminderDelayMs });
       },
-      { table: ONCE_TABLE, connection, id: order.id },
-    );
+      { table: ONCE_TABLE, connection, id: order.id, fingerprint: order },
+    ).catch((error: SpanMqError) => {
+      if (error.code !== "FINGERPRINT_MISMATCH") throw error;
+    });
+    if (!result) return c.json({ error: "another order has this id" }, 422);
     log(`accepted ${order.id}`);
-    return c.body(null, isNew ? 201 : 200);
+    return c.body(null, result.isNew ? 201 : 200);
   });
 
   api.post("/orders/:id/attachments", async (c) => {

@@ -139,7 +139,9 @@ test("sends a stored output an hour later with its body, options and delivery ti
   vi.setSystemTime(now + 3_600_000);
   await connection.send("q", body, { ...options, deliverAt: now + 60_000 });
   await handle();
-  expect(broker.sent.map(decodeSent)[1]).toEqual(broker.sent.map(decodeSent)[0]);
+  const [direct, output] = broker.sent.map(decodeSent);
+  // It has the time of its commit and is still scheduled, so that a cancellation covers it.
+  expect(output).toEqual({ ...direct, timestamp: now, deliveryTime: Date.now() + 1 });
 });
 
 test.for([

@@ -10,6 +10,7 @@ import {
   transactional,
   UnrecoverableError,
 } from "../../../client/index.ts";
+import { getHost } from "../../../client/transaction/host.ts";
 import { identify } from "../../../client/transaction/identity.ts";
 import { createQueueEvent } from "../../../local/events/builders.ts";
 import { createFakeConnection } from "../../../local/fake/connection.ts";
@@ -144,6 +145,8 @@ test("stops a FIFO group at a failed send, and resumes it in order", async () =>
   const { connection, deliver } = await consume((_, tx) => {
     for (const body of ["1", "2"]) tx.send("q.fifo", body);
   });
+  // A real connection orders only the outputs of a group.
+  Object.assign(getHost(connection), { sendsInOrder: false });
   vi.spyOn(connection, "send").mockRejectedValueOnce(new Error("throttled"));
   expect(await deliver()).toMatchObject({ error: { code: "OUTPUTS_PENDING" } });
   await deliver();

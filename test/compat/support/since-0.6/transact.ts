@@ -1,9 +1,9 @@
 import { expect } from "vitest";
 import { createOnceTable, createTable } from "../../../../local/tables.ts";
-import { importFrom } from "../checkout.ts";
+import { currentCheckout, importFrom } from "../checkout.ts";
 import { waitForEmptyQueues } from "../inbox.ts";
 import { configurePair } from "../pair.ts";
-import { type Broker, physicalName } from "../queues.ts";
+import { physicalName } from "../queues.ts";
 import {
   listTexts,
   type Scenario,
@@ -34,7 +34,7 @@ export const transactScenario: Scenario = {
 };
 
 async function start(network: SteppedNetwork): Promise<SentIds> {
-  const book = await openBookings(network, "us");
+  const book = await openBookings(network, network.checkoutOf("us"));
   expect(await book("ann", "1A")).toMatchObject({ isNew: true, isRefused: false });
   expect(await book("bob", "1A")).toMatchObject({ isNew: true, isRefused: true });
   network.failingQueues.set(/us-sys-ingress/, "rejected");
@@ -46,23 +46,43 @@ async function start(network: SteppedNetwork): Promise<SentIds> {
 
 async function finish(network: SteppedNetwork): Promise<void> {
   await upgradeBrokers(network);
-  const book = await openBookings(network, "eu");
+  const book = await openBookings(network, network.checkoutOf("eu"));
   // Each seat is free, so a call that ran again would book it.
   for (const [id, isRefused] of Object.entries({ ann: false, bob: true, cy: false, di: true }))
     expect(await book(id, `free for ${id}`), id).toMatchObject({ isNew: false, isRefused });
+  await checkStoredResults(network, book);
 
   const { inbox } = await startConsumers(network, "us", ["bookings", "declines"]);
   await network.runFor(4);
   expect(await waitForEmptyQueues(network)).toEqual([]);
-  expect(listTexts(inbox)).toEqual({ bookings: ["ann", "cy"], declines: ["bob", "di"] });
+  expect(listTexts(inbox)).toEqual({ bookings: ["ann", "cy", "eve"], declines: ["bob", "di"] });
 }
 
-/** Returns a function that books a seat at `us`, with the client of the given broker's version. */
-async function openBookings(network: SteppedNetwork, version: Broker) {
-  const checkout = network.checkoutOf(version);
+/** `book` can be of 0.6, which rewrites a row when it sends the outputs. */
+async function checkStoredResults(
+  network: SteppedNetwork,
+  book: (id: string, seat: string) => Promise<unknown>,
+): Promise<void> {
+  const bookNow = await openBookings(network, currentCheckout);
+  const options = { storeResult: true, fingerprint: "request" };
+  await expect(bookNow("ann", "3A", options)).rejects.toMatchObject({ code: "RESULT_NOT_STORED" });
+  expect(await bookNow("ann", "3A", { fingerprint: "request" })).toMatchObject({ isNew: false });
+
+  network.failingQueues.set(/us-sys-ingress/, "rejected");
+  expect(await bookNow("eve", "3A", options)).toMatchObject({ hasPendingOutputs: true });
+  network.failingQueues.clear();
+  expect(await book("eve", "4A")).toMatchObject({ isNew: false, hasPendingOutputs: false });
+  expect(await bookNow("eve", "4A", options)).toMatchObject({ isNew: false, value: "3A" });
+  await expect(bookNow("eve", "4A", { fingerprint: "other" })).rejects.toMatchObject({
+    code: "FINGERPRINT_MISMATCH",
+  });
+}
+
+/** Returns a function that books a seat at `us`, with the client of the given checkout. */
+async function openBookings(network: SteppedNetwork, checkout: string) {
   const { transact } = await importFrom(checkout, "client/index.ts");
   const connection = await network.connect("us", { checkout, onProblem: () => {} });
-  return (id: string, seat: string) =>
+  return (id: string, seat: string, options = {}) =>
     transact(
       (tx) => {
         const Item = { id: { S: seat } };
@@ -70,7 +90,8 @@ async function openBookings(network: SteppedNetwork, version: Broker) {
         tx.write({ Put: { TableName: seats, Item, ConditionExpression } });
         tx.send("bookings", id);
         tx.onConditionFailed((refusal) => refusal.send("declines", id));
+        return seat;
       },
-      { table: commits, connection, id },
+      { table: commits, connection, id, ...options },
     );
 }
