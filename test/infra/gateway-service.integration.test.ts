@@ -154,6 +154,7 @@ test("passes options that the command accepts, and grants what they imply", () =
       fifo: ["bills"],
       topics: ["rates"],
       failover: true,
+      deferDeletes: true,
       limits: { maxConnections: 50 },
       drainTimeout: Duration.minutes(1),
       nodeImage: ContainerImage.fromRegistry("example/node"),
@@ -164,7 +165,7 @@ test("passes options that the command accepts, and grants what they imply", () =
   expect(command?.parseOptions(container.Command.slice(1)).unknown).toEqual([]);
   expect(command?.opts()).toMatchObject({
     ...{ network: "orders", broker: "us", region: "us-east-1" },
-    ...{ fifo: ["bills"], topic: ["rates"], failover: true },
+    ...{ fifo: ["bills"], topic: ["rates"], failover: true, deferDeletes: true },
     ...{ limit: { maxConnections: 50 }, drainTimeout: 60_000 },
   });
   expect(container.Image).toBe("example/node");
