@@ -1,6 +1,6 @@
 /**
  * The `code` of a warning that the gateway itself passes to `onProblem`. Its other problems have a
- * `SpanMqErrorCode`. docs/operations/monitoring.md explains each code.
+ * `SpanMqErrorCode`. docs/operations/gateway.md explains each code.
  */
 export type GatewayWarningCode =
   | "SENDS_DROPPED"

@@ -1,4 +1,4 @@
-/** Scripts and log queries depend on these values. See docs/design/codes.md. */
+/** Scripts and log queries depend on these values. See docs/reference/codes.md. */
 export type FlowCauseCode =
   | "no-link"
   | "excluded"

@@ -3,9 +3,10 @@ import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 
-const folders = "aws bench cli client core docs examples functions infra local scripts test".split(
-  " ",
-);
+const folders =
+  "admin aws bench bridge cli client core docs examples functions gateway infra local scripts test".split(
+    " ",
+  );
 /** An example can have its own installation. */
 const exclude = ["**/node_modules"];
 const pages = globSync(["*.md", `{${folders.join(",")}}/**/*.md`], { exclude });
@@ -42,7 +43,7 @@ test("the manual and the examples use only the current type names and middleware
   const files = globSync(
     ["README.md", "docs/{guides,operations,reference}/*.md", "examples/**/*.{md,mjs,ts}"],
     {
-      exclude: [...exclude, "docs/operations/upgrading.md", "docs/reference/api.md"],
+      exclude: [...exclude, "docs/operations/upgrading*.md", "docs/reference/api.md"],
     },
   );
   const uses = files.flatMap((file) =>

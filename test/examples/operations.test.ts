@@ -32,7 +32,9 @@ function merge(...lists: readonly string[][]): string[] {
 const outcomeFiles = "core/{broker/messages/steps,jms-bridge/batch/outcome,jms-bridge/runner/*}.ts";
 
 it("has one entry per log reason", () => {
-  const entries = [...listEntries("Reasons"), ...listEntries("Routing reasons", "design/codes.md")];
+  const entries = ["Reasons", "Routing reasons"].flatMap((heading) =>
+    listEntries(heading, "reference/codes.md"),
+  );
   expect(entries.sort()).toEqual(
     merge(
       findNames("core/routing/plan.ts", /type \w*Reason =([^;]+);/g).map((reason) =>
@@ -73,8 +75,7 @@ it("has an entry for every other log line", () => {
   );
   // A bridge does not log its `state` events.
   const known = [
-    ...listEntries("Logs"),
-    ...listEntries("Log lines", "design/codes.md"),
+    ...listEntries("Log lines", "reference/codes.md"),
     ...listEntries("Metrics"),
     "state",
   ];
@@ -82,7 +83,7 @@ it("has an entry for every other log line", () => {
 });
 
 it("has one entry per cause of spanmq why", () => {
-  expect(listEntries("Causes", "design/codes.md")).toEqual(
+  expect(listEntries("Causes", "reference/codes.md")).toEqual(
     merge(findNames("core/explain/cause.ts", /type FlowCauseCode =([^;]+);/g)),
   );
 });

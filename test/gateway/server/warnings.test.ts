@@ -10,7 +10,7 @@ test("the manual explains every code, and the source uses it", async () => {
   const declaration = await readFile("gateway/warning.ts", "utf8");
   const codes = [...declaration.matchAll(/^ {2}\| "(\w+)"/gm)].map(([, code]) => code);
   expect(codes).toContain("SENDS_DROPPED");
-  const page = await readFile("docs/operations/monitoring.md", "utf8");
+  const page = await readFile("docs/operations/gateway.md", "utf8");
   const files = globSync("{gateway,cli/servers}/**/*.ts");
   const source = await Promise.all(files.map((file) => readFile(file, "utf8")));
   for (const code of codes) {
