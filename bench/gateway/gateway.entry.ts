@@ -1,7 +1,7 @@
 // Runs a gateway in a process of its own, as `spanmq gateway` does.
 
 import { subscribe } from "node:diagnostics_channel";
-import { limitHeapGrowth } from "../../cli/servers/heap.ts";
+import { tuneHeap } from "../../cli/servers/heap.ts";
 import { createGateway, type GatewayOptions } from "../../gateway/index.ts";
 import { abortRun } from "../client/contender.ts";
 import { serveParent } from "../harness/child.ts";
@@ -21,7 +21,7 @@ const methods = {
   ): Promise<Record<Protocol, number>> {
     const ports = { port: 0, openwirePort: 0, stompPort: 0 };
     const gateway = await createGateway({ network, broker, ...ports, ...options, onProblem });
-    limitHeapGrowth();
+    tuneHeap();
     const { port, openwirePort = 0, stompPort = 0 } = gateway;
     return { AMQP: port, OpenWire: openwirePort, STOMP: stompPort };
   },

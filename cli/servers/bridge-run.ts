@@ -5,7 +5,7 @@ import { CliError } from "../terminal/errors.ts";
 import { escapeLine, print, toJson } from "../terminal/output.ts";
 import { waitForShutdownSignal } from "../terminal/shutdown.ts";
 import type { LoadedBridge } from "./bridge-file.ts";
-import { allowYoungGeneration, keepOptimizedCode, limitHeapGrowth } from "./heap.ts";
+import { tuneHeap } from "./heap.ts";
 
 interface RunOptions {
   readonly check?: boolean;
@@ -19,7 +19,6 @@ type Log = (bridgeName: string, fields: object, text: string) => void;
 
 const statusIntervalMs = 60_000;
 const exitGraceMs = 500;
-const youngGenerationBytes = 8 * 2 ** 20;
 
 const help = `
 Examples:
@@ -74,9 +73,7 @@ async function runBridgeFile(file: string, options: RunOptions): Promise<void> {
   for (const entry of loaded) logSettings(entry, log);
   const bridges = loaded.map(({ bridge }) => bridge);
   if (check) return;
-  limitHeapGrowth();
-  keepOptimizedCode();
-  allowYoungGeneration(youngGenerationBytes);
+  tuneHeap();
   const server = await serveHealth(bridges, options, log);
   try {
     await runUntilStopped(bridges, log);

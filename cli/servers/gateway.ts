@@ -14,7 +14,7 @@ import { createIntegerParser, parseDurationMs, parseTableName } from "../termina
 import { CliError, exitCodes } from "../terminal/errors.ts";
 import { escapeLine, print, printStatus, toJson } from "../terminal/output.ts";
 import { waitForShutdownSignal } from "../terminal/shutdown.ts";
-import { limitHeapGrowth } from "./heap.ts";
+import { tuneHeap } from "./heap.ts";
 
 interface GatewayFlags extends ConnectionFlags {
   readonly listen?: Pick<GatewayOptions, "host" | "port">;
@@ -184,7 +184,7 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
   const gateway = await startGateway(flags, onProblem, (files) =>
     log({ event: "reloaded", files }, `reloaded ${files.join(" and ")}`),
   );
-  limitHeapGrowth();
+  tuneHeap();
   const shutdown = waitForShutdownSignal();
   const { url, openwireUrl, stompUrl, healthUrl } = gateway;
   const urls = [url, openwireUrl, stompUrl].filter(Boolean).join(", ");

@@ -1,6 +1,15 @@
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
+const youngGenerationBytes = 8 * 2 ** 20;
+
+/** Sets V8's garbage collection for a process that runs a bridge or a gateway. */
+export function tuneHeap(): void {
+  limitHeapGrowth();
+  keepOptimizedCode();
+  allowYoungGeneration(youngGenerationBytes);
+}
+
 /**
  * A bridge or gateway holds little data but allocates quickly, so V8 would keep about 100 MB of
  * garbage on a large machine. These flags make it collect sooner. They do not cap the heap.
@@ -14,7 +23,7 @@ export function limitHeapGrowth(): void {
  * Keeps optimized code through the full collections that `limitHeapGrowth` makes frequent. V8 would
  * forget the shapes of short-lived objects after two of them, and compile the AMQP codec again.
  */
-export function keepOptimizedCode(): void {
+function keepOptimizedCode(): void {
   setFlagsFromString("--retain-maps-for-n-gc=1000");
 }
 
