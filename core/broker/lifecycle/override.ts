@@ -1,6 +1,7 @@
 /*
  * CloudFormation allows no deployment while a rollback is stuck, so `removalPolicy` cannot help
- * then. A tag on the control queue lets one update pass without its checks instead.
+ * then. A tag on the control queue lets that rollback skip the checks that have refused it. The
+ * tag's value is the id of the update, followed by the names of those checks.
  */
 
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -16,32 +17,36 @@ export interface OverridePorts {
   readonly hash: Hash;
 }
 
-/** Whether an operator has approved this update. A tag that cannot be read approves nothing. */
-export async function isOverridden(
-  { readOverride, hash }: OverridePorts,
-  stored: BrokerRecord,
-  next: BrokerConfig,
-): Promise<boolean> {
-  const value = await readOverride?.().catch(() => undefined);
-  return value !== undefined && value === getOverrideValue(hash, stored, next);
+export interface Override {
+  readonly updateId: string;
+  /** The checks whose refusal of this update an operator has accepted. */
+  readonly skipped: readonly string[];
 }
 
-/** Returns the sentences that end a refusal. */
-export function describeOverride(
-  { hash }: OverridePorts,
-  stored: BrokerRecord,
+/** A tag that cannot be read, or that names another update, skips nothing. */
+export async function loadOverride(
+  { readOverride, hash }: OverridePorts,
+  { version }: BrokerRecord,
   next: BrokerConfig,
+): Promise<Override> {
+  // Every accepted update changes `version`, so a tag that is left behind has no effect. That
+  // includes the rollback of a refused deployment.
+  const updateId = hash(JSON.stringify([version, next])).slice(0, 12);
+  const value = await readOverride?.().catch(() => undefined);
+  const [taggedId, ...checks] = value?.split("_") ?? [];
+  return { updateId, skipped: taggedId === updateId ? checks : [] };
+}
+
+/** Returns the sentences that end a refusal by `check`. */
+export function describeOverride(
+  { updateId, skipped }: Override,
+  check: string,
   { location, controlQueue, queueUrl }: Addresses,
 ): string {
   return (
     "If this was a rollback, remove the cause and continue the rollback in CloudFormation. " +
-    "As a last resort, accept the loss by running this command before you try again: " +
+    "As a last resort, accept the loss first. This command forces only a failed rollback: " +
     `aws sqs tag-queue --region ${location.region} --queue-url ${queueUrl(controlQueue)} ` +
-    `--tags ${overrideTag}=${getOverrideValue(hash, stored, next)}`
+    `--tags ${overrideTag}=${[updateId, ...skipped, check].join("_")}`
   );
-}
-
-/** Every accepted update changes `version`, so a tag that is left behind has no effect. */
-function getOverrideValue(hash: Hash, { version }: BrokerRecord, next: BrokerConfig): string {
-  return hash(JSON.stringify([version, next])).slice(0, 12);
 }

@@ -30,7 +30,7 @@ import { demandAckRows, demandRows, destinationRows, readBrokerRecord } from "..
 import { ignoreMissingBucket } from "./empty-bucket.ts";
 import { describeBlockedUpdate } from "./errors.ts";
 import { findHomeRejection, type HomeGuardPorts } from "./home-guard.ts";
-import { describeOverride, isOverridden, type OverridePorts } from "./override.ts";
+import { describeOverride, loadOverride, type Override, type OverridePorts } from "./override.ts";
 import { type CountPorts, findNonEmptyQueues } from "./remaining-messages.ts";
 import { findReplacementRejection } from "./replacement-guard.ts";
 import { listDeletedStoppedLinks, type RunningLink } from "./running-links.ts";
@@ -71,12 +71,9 @@ export async function updateBroker(
 ): Promise<string | undefined> {
   const record = await readBrokerRecord(ports.stateStore);
   const before = record?.config;
-  const isChecked = record !== undefined && !(await isOverridden(ports, record, config));
-  if (isChecked) {
-    const rejection = await findRejection(ports, record, config, addresses);
-    if (rejection !== undefined)
-      return `${rejection} ${describeOverride(ports, record, config, addresses)}`;
-  }
+  const override = record && (await loadOverride(ports, record, config));
+  const rejection = override && (await findRejection(ports, record, config, addresses, override));
+  if (rejection !== undefined) return rejection;
   const abandoned = before ? await listAbandonedQueues(ports, before, config, addresses) : [];
   try {
     await storeConfiguration(ports, config, addresses, await ports.key.ensure(), ports.clock());
@@ -85,10 +82,11 @@ export async function updateBroker(
     if (!before) await ports.key.remove();
     throw error;
   }
-  if (!isChecked || config.removalPolicy === "destroy") return undefined;
+  const acceptsLoss = config.removalPolicy === "destroy" || override?.skipped.includes("queues");
+  if (!before || acceptsLoss) return undefined;
   return describeBlockedUpdate(
     config.broker,
-    await findLateSends(ports, record.config, config, abandoned, addresses),
+    await findLateSends(ports, before, config, abandoned, addresses),
   );
 }
 
@@ -98,27 +96,29 @@ async function findRejection(
   record: BrokerRecord,
   after: BrokerConfig,
   addresses: Addresses,
+  override: Override,
 ): Promise<string | undefined> {
   const { config: before } = record;
-  // A topic cannot move back to the shared feed without a gap, or without losing its order.
-  if (losesTopicFeeds(before, after))
-    return (
-      `the stack of broker ${after.broker} has no room left for the feed queues of its FIFO ` +
-      "topics: declare fewer destinations, or move some to a second broker."
-    );
-  if (before.primaries && after.removalPolicy !== "destroy") {
-    const refusal = await findStandbyRejection(ports, after, addresses);
-    if (refusal !== undefined) return refusal;
+  const guardsStandby = before.primaries && after.removalPolicy !== "destroy";
+  const checks = {
+    feeds: () => findFeedRejection(before, after),
+    standby: () => (guardsStandby ? findStandbyRejection(ports, after, addresses) : undefined),
+    bodies: () => findBodyRejection(ports, before, after),
+    queues: async () =>
+      describeBlockedUpdate(
+        after.broker,
+        await findUpdateBlockers(ports, before, after, addresses),
+      ),
+    replacement: () => findReplacementRejection(ports.stateStore, before, after),
+    homes: () => findHomeRejection(ports, record, after),
+  };
+  for (const [name, check] of Object.entries(checks)) {
+    if (override.skipped.includes(name)) continue;
+    const rejection = await check();
+    if (rejection !== undefined)
+      return `${rejection} ${describeOverride(override, name, addresses)}`;
   }
-  return (
-    (await findBodyRejection(ports, before, after)) ??
-    describeBlockedUpdate(
-      after.broker,
-      await findUpdateBlockers(ports, before, after, addresses),
-    ) ??
-    (await findReplacementRejection(ports.stateStore, before, after)) ??
-    (await findHomeRejection(ports, record, after))
-  );
+  return undefined;
 }
 
 /** Checks the queues that the deployment deletes or replaces, once the new configuration is in effect. */
@@ -174,9 +174,14 @@ async function listUsedReplacedQueues(
     .filter((name) => replaced.includes(name));
 }
 
-function losesTopicFeeds(before: BrokerConfig, after: BrokerConfig): boolean {
+/** A topic cannot move back to the shared feed without a gap, or without losing its order. */
+function findFeedRejection(before: BrokerConfig, after: BrokerConfig): string | undefined {
   const needsFifoFeed = listFeedLanes(after).includes(true);
-  return before.hasTopicFeeds === true && !after.hasTopicFeeds && needsFifoFeed;
+  if (!before.hasTopicFeeds || after.hasTopicFeeds || !needsFifoFeed) return undefined;
+  return (
+    `the stack of broker ${after.broker} has no room left for the feed queues of its FIFO ` +
+    "topics: declare fewer destinations, or move some to a second broker."
+  );
 }
 
 /**

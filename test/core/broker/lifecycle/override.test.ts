@@ -73,6 +73,27 @@ describe("the tag that a refusal prints", () => {
     expect(await deploy(plain)).toContain("q-orders (1)");
   });
 
+  test("skips only the checks whose refusals the operator has seen", async () => {
+    const { deploy, followAdvice } = await deployFirst(
+      configure({ largeMessages: true, queues: ["orders"] }),
+    );
+    followAdvice(await deploy(plain));
+    const second = await deploy(plain);
+    expect(second).toContain("q-orders (1)");
+    followAdvice(second);
+    expect(await deploy(plain)).toBeUndefined();
+  });
+
+  test("is offered only for a rollback, because a deployment's own rollback cancels it", async () => {
+    const first = configure({ queues: ["orders"] });
+    const { deploy, followAdvice } = await deployFirst(first);
+    const refusal = await deploy(plain);
+    expect(refusal).toContain("This command forces only a failed rollback");
+    expect(await deploy(first)).toBeUndefined();
+    followAdvice(refusal);
+    expect(await deploy(plain)).toContain("q-orders (1)");
+  });
+
   test("counts as absent if it cannot be read", async () => {
     const first = configure({ queues: ["orders"] });
     const { deploy, tag } = await deployFirst(first);
