@@ -89,7 +89,7 @@ export function createAlarms(parent: Construct, watched: Watched): Alarm[] {
     }),
     addAlarm("Cpu", "has a task that is short of CPU: raise cpu or desiredCount", {
       metric: service.metricCpuUtilization(busiestTask),
-      threshold: busyPercent * Math.min(1, cpuUnitsPerCore / cpu),
+      threshold: cpu > cpuUnitsPerCore ? (busyPercent * cpuUnitsPerCore) / cpu : busyPercent,
       evaluationPeriods: 15,
     }),
     addAlarm("Errors", "has lost messages, or cannot move them", {

@@ -93,15 +93,15 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
     grantDestinations(task.taskRole, props);
     this.transactionTable?.grantTransactions(task.taskRole);
 
-    const { subnets, hasPublic } = props.vpc.selectSubnets({ onePerAz: true, ...props.vpcSubnets });
-    const vpcSubnets = { subnets };
+    const selected = props.vpc.selectSubnets({ onePerAz: true, ...props.vpcSubnets });
+    const vpcSubnets = { subnets: selected.subnets };
     this.service = new ecs.FargateService(this, "Service", {
       cluster: props.cluster ?? this.#createCluster(props.vpc),
       taskDefinition: task,
       desiredCount,
       vpcSubnets,
       // In a public subnet, a task reaches AWS only through an address of its own.
-      assignPublicIp: hasPublic,
+      assignPublicIp: selected.hasPublic,
       minHealthyPercent: 100,
       maxHealthyPercent: 200,
       circuitBreaker: { rollback: true },
@@ -109,7 +109,11 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
       propagateTags: ecs.PropagatedTagSource.SERVICE,
     });
     const { service } = this;
-    service.node.addDependency(task.obtainExecutionRole());
+    // A task needs its route to pull the images, and to finish its sends while the stack is deleted.
+    service.node.addDependency(
+      task.obtainExecutionRole(),
+      selected.internetConnectivityEstablished,
+    );
     this.#deployAfter(props.broker);
 
     const balancer = new GatewayBalancer(this, "Network", { ...props, service, vpcSubnets });

@@ -1,5 +1,6 @@
 import { Stack, Validations } from "aws-cdk-lib";
 import { Grant, type IRole } from "aws-cdk-lib/aws-iam";
+import type { ISecret } from "aws-cdk-lib/aws-secretsmanager";
 import { toDestinationText } from "../../core/destination/definition.ts";
 import {
   type Destination,
@@ -37,6 +38,26 @@ export function grantDownload(role: IRole, objectsArn: string): void {
   const reason =
     "During a deployment, tasks of the old and the new version read different objects.";
   acknowledgeWildcards(role, Grant.addToPrincipal(access), reason);
+}
+
+/**
+ * Lets ECS decrypt the logins under a customer managed key. An imported secret rarely names its key,
+ * and the CDK grants nothing for an imported key.
+ */
+export function grantDecryptLogins(role: IRole, users: ISecret): void {
+  const keys = Stack.of(role).formatArn({ service: "kms", resource: "key", resourceName: "*" });
+  const StringLike = {
+    "kms:ViaService": "secretsmanager.*",
+    // Secrets Manager ends each ARN with six random characters.
+    "kms:EncryptionContext:SecretARN": users.secretFullArn ?? `${users.secretArn}-??????`,
+  };
+  const grant = Grant.addToPrincipal({
+    grantee: role,
+    actions: ["kms:Decrypt"],
+    resourceArns: [keys],
+    conditions: { StringLike },
+  });
+  acknowledgeWildcards(role, grant, "A condition limits the grant to the secret with the logins.");
 }
 
 /** Adds the FIFO destinations that the names can stand for. A final `>` covers them already. */

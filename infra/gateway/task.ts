@@ -4,7 +4,7 @@ import { getOwnExisting } from "../../core/destination/existing.ts";
 import { sha256, type Topology } from "../config/topology.ts";
 import { createBundleAsset } from "./bundle.ts";
 import { buildCommand, clientPorts, healthPort, stopTimeoutSeconds } from "./command.ts";
-import { grantDownload } from "./grants.ts";
+import { grantDecryptLogins, grantDownload } from "./grants.ts";
 import type { GatewayServiceProps } from "./props.ts";
 
 interface TaskOptions {
@@ -56,6 +56,7 @@ export function createTask(
     stopTimeout: Duration.seconds(stopTimeoutSeconds),
     logging,
   });
+  grantDecryptLogins(task.obtainExecutionRole(), props.users);
   const download = addDownload(scope, task, props, logging);
   mountVolumes(download, { isAppReadOnly: false });
   mountVolumes(gateway, { isAppReadOnly: true });

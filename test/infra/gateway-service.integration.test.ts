@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { Duration, type Stack } from "aws-cdk-lib";
+import { Duration, Lazy, type Stack } from "aws-cdk-lib";
+import { Template } from "aws-cdk-lib/assertions";
 import { type IVpc, SecurityGroup, SubnetType, Vpc } from "aws-cdk-lib/aws-ec2";
 import { ContainerImage } from "aws-cdk-lib/aws-ecs";
 import { HostedZone } from "aws-cdk-lib/aws-route53";
@@ -52,9 +53,15 @@ describe("by default", () => {
       "amqps://mq.example.com:5671",
       "stomp+ssl://mq.example.com:61614",
     ]);
-    expect(list("ElasticLoadBalancingV2::LoadBalancer")).toMatchObject([{ Scheme: "internal" }]);
+    const [balancer] = list("ElasticLoadBalancingV2::LoadBalancer");
+    expect(balancer?.Scheme).toBe("internal");
+    expect(balancer?.LoadBalancerAttributes).toContainEqual({
+      Key: "load_balancing.cross_zone.enabled",
+      Value: "true",
+    });
+    const SslPolicy = "ELBSecurityPolicy-TLS13-1-2-2021-06";
     expect(list("ElasticLoadBalancingV2::Listener")).toMatchObject(
-      [61617, 5671, 61614].map((Port) => ({ Port, Protocol: "TLS" })),
+      [61617, 5671, 61614].map((Port) => ({ Port, Protocol: "TLS", SslPolicy })),
     );
     expect(listAnnotations(stack, "warning")).toEqual([]);
   });
@@ -98,6 +105,72 @@ describe("by default", () => {
     });
     expect(container.Command).toContain("--listen=0.0.0.0:5671");
     expect(download.Essential).toBe(false);
+  });
+
+  test("lets ECS decrypt the logins under a customer's key, and nothing else", () => {
+    const [task] = list("ECS::TaskDefinition");
+    expect(template.identityPolicy(task?.ExecutionRoleArn.split("/").at(-1))).toContainEqual({
+      Effect: "Allow",
+      Action: "kms:Decrypt",
+      Resource: `arn:aws:kms:us-east-1:${usAccount}:key/*`,
+      Condition: {
+        StringLike: {
+          "kms:ViaService": "secretsmanager.*",
+          "kms:EncryptionContext:SecretARN": container.Secrets[0].ValueFrom,
+        },
+      },
+    });
+  });
+
+  test("starts the bundle that it downloads, with a folder that its user can write to", () => {
+    const script = download.EntryPoint[2];
+    expect(script).toContain(`aws s3 cp "$1" ${container.EntryPoint[1]} `);
+    expect(script).toMatch(/^HOME=\/tmp .*chmod 644 \/app\/gateway.mjs && chmod 1777 \/tmp$/);
+    const mounts = (ReadOnly: boolean) => [
+      { SourceVolume: "app", ContainerPath: "/app", ReadOnly },
+      { SourceVolume: "tmp", ContainerPath: "/tmp", ReadOnly: false },
+    ];
+    expect([download.MountPoints, container.MountPoints]).toEqual([mounts(false), mounts(true)]);
+    expect(container).toMatchObject({
+      LinuxParameters: { InitProcessEnabled: true },
+      LogConfiguration: { Options: { mode: "non-blocking" } },
+    });
+    expect(container.Command).toEqual(
+      expect.arrayContaining(["--health-host=0.0.0.0", "--health-port=9464", "--json"]),
+    );
+  });
+
+  test("rolls back a deployment whose tasks fail, and keeps the log that explains it", () => {
+    expect(list("ECS::Service")[0]?.DeploymentConfiguration.DeploymentCircuitBreaker).toEqual({
+      Enable: true,
+      Rollback: true,
+    });
+    expect(template.ofType("AWS::Logs::LogGroup")).toMatchObject([{ deletionPolicy: "Retain" }]);
+  });
+
+  test("alarms when a task is missing or busy, and on a single error", () => {
+    const quiet = { TreatMissingData: "notBreaching", Period: 60 };
+    const busy = { ...quiet, Statistic: "Maximum", Threshold: 85 };
+    const logged = { ...quiet, Statistic: "Sum", Threshold: 1 };
+    const [errors, warnings] = list("Logs::MetricFilter").map(
+      ({ MetricTransformations: [{ MetricName, MetricNamespace }] }) => ({
+        MetricName,
+        Namespace: MetricNamespace,
+      }),
+    );
+    expect(list("CloudWatch::Alarm")).toMatchObject([
+      {
+        MetricName: "HealthyHostCount",
+        ComparisonOperator: "LessThanThreshold",
+        Threshold: 2,
+        EvaluationPeriods: 5,
+        TreatMissingData: "breaching",
+      },
+      { ...busy, MetricName: "MemoryUtilization", EvaluationPeriods: 3 },
+      { ...busy, MetricName: "CPUUtilization", EvaluationPeriods: 15 },
+      { ...logged, ...errors, EvaluationPeriods: 1 },
+      { ...logged, ...warnings, EvaluationPeriods: 10, DatapointsToAlarm: 5 },
+    ]);
   });
 
   test("makes commits atomic, with a table that outlasts the stack", () => {
@@ -243,6 +316,23 @@ test("deploys after a broker of the same app", () => {
   const { stack } = addGatewayStack(app, network, { broker });
   app.synth();
   expect(stack.dependencies).toEqual([broker]);
+});
+
+test("keeps its route to AWS and its roles' policies for as long as it has tasks", () => {
+  const { stack } = build((scope) => ({ vpc: new Vpc(scope, "Own") as IVpc }));
+  const [service] = Object.values(Template.fromStack(stack).findResources("AWS::ECS::Service"));
+  for (const name of ["PrivateSubnet1DefaultRoute", "ExecutionRoleDefault", "TaskRoleDefault"])
+    expect(service?.DependsOn).toContainEqual(expect.stringContaining(name));
+});
+
+test.for([
+  { size: "two cores", cpu: 2048, Threshold: 42.5 },
+  { size: "a size from a token", cpu: Lazy.number({ produce: () => 1024 }), Threshold: 85 },
+])("alarms on the one core that a task can use, given $size", ({ cpu, Threshold }) => {
+  const { list } = synthesise({ cpu, memoryLimitMiB: 4096 });
+  expect(list("CloudWatch::Alarm")).toContainEqual(
+    expect.objectContaining({ MetricName: "CPUUtilization", Threshold }),
+  );
 });
 
 test("gives its tasks addresses of their own in public subnets", () => {
