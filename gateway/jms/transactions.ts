@@ -4,10 +4,13 @@ import { describeFailure } from "../../core/error-text.ts";
 import { limitExceeded, Refusal } from "../errors.ts";
 import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
-import { type CommitTable, freshMessageMs } from "./committing/commit-table.ts";
+import type { CommitTable } from "./committing/commit-table.ts";
 import type { HeldMessage, Outcome } from "./consuming/held-message.ts";
 import type { Outbox, SendResult } from "./outbox.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
+
+/** A write that timed out can still arrive. Its inputs stay hidden meanwhile, so no application gets them. */
+const lateWriteMs = 10_000;
 
 interface Transaction {
   readonly owner: object | undefined;
@@ -153,8 +156,7 @@ export class Transactions {
     );
     if (result.status === "unanswered") {
       this.#drop(result.error);
-      // The write can still arrive, and a gateway reads no marker for a fresh message.
-      await sleep(freshMessageMs);
+      await sleep(lateWriteMs);
       failInputs(transaction);
       return false;
     }

@@ -17,16 +17,11 @@ import { type DurableKey, getDurableId } from "../../../core/destination/durable
 import { describeFailure } from "../../../core/error-text.ts";
 import type { Message } from "../../../core/message/message.ts";
 import type { GatewayCounters } from "../../counters.ts";
+import { createLimitedReporter } from "../../limited-reporter.ts";
 import { createWarning } from "../../warning.ts";
 import type { Outgoing } from "../sending/outgoing.ts";
 import { prepareOutputs, toOutput } from "./outputs.ts";
 import { Sweeper } from "./sweeper.ts";
-
-/**
- * A broker can move a message to another SQS queue, where it counts as never received. No consumed
- * message returns that way within this time, so a younger first receive needs no read.
- */
-export const freshMessageMs = 10_000;
 
 type WriteResult =
   | { readonly status: "stored"; readonly commit: GatewayCommit; readonly outputs: Outgoing[] }
@@ -57,6 +52,7 @@ export class CommitTable {
   /** Ordinary subscriptions and temporary destinations end with the gateway, and need no marker. */
   readonly #markerKeys = new WeakMap<Message, string>();
   readonly #cleanUps = new TaskSet();
+  readonly #reportRepeat: (text: string) => void;
 
   constructor(
     context: ConnectionContext,
@@ -67,6 +63,7 @@ export class CommitTable {
     this.#context = context;
     this.#outbox = outbox;
     this.#counters = counters;
+    this.#reportRepeat = createLimitedReporter("INPUT_REPEATED", context.onProblem);
   }
 
   /** Rejects if the table, its index or the permission to read them is missing. */
@@ -80,17 +77,20 @@ export class CommitTable {
     await Promise.all([this.sweeper.stop(), this.#cleanUps.drain()]);
   }
 
-  /** Returns a handler that acknowledges the messages which a commit has consumed, unseen. */
+  /**
+   * Returns a handler that acknowledges the messages which a commit has consumed, unseen. It reads
+   * the marker of every message, because a duplicate can look like a first receive.
+   */
   skipCommitted<Verdict>(
     intake: Intake<Verdict>,
     durable: DurableKey | undefined,
   ): (received: SpanMqMessage) => Promise<Verdict | undefined> {
     return async (received) => {
-      const key = findMarkerKey(received, durable);
+      const key = findMarkerKey(this.#context, received, durable);
       if (key === undefined) return intake.handle(received);
       this.#markerKeys.set(getDecodedMessage(received), key);
       try {
-        if (!isFresh(received) && (await this.#finishEarlierCommit(key))) return undefined;
+        if (await this.#finishEarlierCommit(key, received)) return undefined;
       } catch (error) {
         // The client library retries a failure of the store, and does not count it as a delivery.
         intake.onUnhandled(received);
@@ -164,7 +164,7 @@ export class CommitTable {
   }
 
   /** Returns false if no commit has consumed the message. Its FIFO group waits for the sends. */
-  async #finishEarlierCommit(markerKey: string): Promise<boolean> {
+  async #finishEarlierCommit(markerKey: string, { id, destination }: SpanMqMessage): Promise<boolean> {
     const { store } = this.#outbox;
     const marker = await store.read(markerKey);
     if (!marker) return false;
@@ -175,21 +175,27 @@ export class CommitTable {
         this.#context.onProblem(error);
       });
     this.#counters.repeatedInputCount += 1;
+    this.#reportRepeat(
+      `an earlier commit had consumed message ${id} of ${destination}, so the gateway deleted ` +
+        "this copy. To process it again, send it as a new message",
+    );
     return true;
   }
 }
 
-/** A queue's message has the key that `transactional` gives it. Each subscription has its own. */
+/**
+ * A queue's message has the key that `transactional` gives it. Each subscription of each broker gets
+ * its own copy, so it has its own key. The keys are stored, so their formula must not change.
+ */
 function findMarkerKey(
+  { config }: ConnectionContext,
   message: SpanMqMessage,
   durable: DurableKey | undefined,
 ): string | undefined {
   if (message.destination.startsWith("queue:")) return identify(message, undefined).key;
-  return durable && identify(message, `${getDurableId(durable)} ${message.destination}`).key;
-}
-
-function isFresh({ redelivered, recovery, timestamp }: SpanMqMessage): boolean {
-  return !redelivered && !recovery && Math.abs(Date.now() - timestamp) < freshMessageMs;
+  if (!durable) return undefined;
+  const scope = [config.network, config.broker, getDurableId(durable), message.destination];
+  return identify(message, scope.join(" ")).key;
 }
 
 /** A cancelled transaction proves nothing, because an earlier attempt can be the cause. */

@@ -82,12 +82,11 @@ const protocols = {
 };
 
 describe("an atomic commit", () => {
-  test("waits for one write, sends, deletes, and empties its row later", async () => {
+  test("waits for one read and one write, sends, deletes, and empties its row later", async () => {
     const table = await createTable();
     const gateway = await table.startGateway();
     const { broker, counters } = gateway;
     const commit = await prepare(gateway, ["in"], ["a", "b"]);
-    table.calls.length = 0;
     const release = Promise.withResolvers();
     table.intercept = async (action, send) => {
       if (action === "PutItem") await release.promise;
@@ -96,7 +95,7 @@ describe("an atomic commit", () => {
     };
     await commit();
     expect([broker.sentBodies, broker.queue.size]).toEqual([["a", "b"], 0]);
-    expect(table.calls).toEqual(["TransactWriteItems", "PutItem"]);
+    expect(table.calls).toEqual(["GetItem", "TransactWriteItems", "PutItem"]);
     expect(counters).toMatchObject({ commitCount: 1, storedCommitCount: 1, sentCount: 2 });
     release.resolve(undefined);
     await soon(table.countPending).toBe(0);
@@ -323,13 +322,12 @@ describe("a message that an earlier commit consumed", () => {
     return gateway;
   }
 
-  test("is not delivered after a move to another SQS queue", async () => {
+  test("is deleted with a warning, even if SQS counts a first receive", async () => {
     const { broker, client } = await consumeOnce(await createTable());
-    broker.headerOf = () => ({ timestamp: Date.now() - 60_000 });
     broker.enqueue(["in", "other"]);
     const consumer = await client.consume("inputs");
     await soon(() => [broker.queue.has("in"), consumer.received.length]).toEqual([false, 1]);
-    expect(consumer.received[0]?.text).toBe("other");
+    expect([consumer.received[0]?.text, broker.problemCodes]).toEqual(["other", ["INPUT_REPEATED"]]);
   });
 
   test("is still delivered from another queue", async () => {
@@ -373,20 +371,11 @@ describe("a message that an earlier commit consumed", () => {
     await client.closed;
     const consumer = await (await connect()).consume("inputs");
     await consumer.next();
-    // By then, the messages are no longer fresh, wherever the broker moves them.
+    // The gateway holds the inputs of every unanswered commit, because its write may be late.
     expect(performance.now() - startedAt).toBeGreaterThan(9_000);
     await soon(() => [...broker.queue.keys()]).toEqual(["other"]);
     expect([consumer.received.map(({ text }) => text), broker.sent]).toEqual([["other"], []]);
   });
-});
-
-test("a gateway reads no marker for the first receive of a fresh message", async () => {
-  const table = await createTable();
-  const { broker, client } = await table.startGateway();
-  broker.headerOf = () => ({ timestamp: Date.now() });
-  broker.enqueue(["in"]);
-  await (await client.consume("inputs")).next();
-  expect(table.calls).toEqual([]);
 });
 
 describe("a gateway's sweep", () => {
