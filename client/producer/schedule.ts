@@ -15,8 +15,12 @@ import type { SendOptions } from "../message/outgoing.ts";
 const earliestDeliveryTime = Date.UTC(2000, 0);
 
 const backdateKey = Symbol("backdate");
+const elapsedKey = Symbol("elapsed");
 
-type ScheduleOptions = SendOptions & { readonly [backdateKey]?: number };
+type ScheduleOptions = SendOptions & {
+  readonly [backdateKey]?: number;
+  readonly [elapsedKey]?: number;
+};
 
 /**
  * Applies `delayMs`, `deliverAt` or ActiveMQ's scheduling properties to a new message.
@@ -24,6 +28,33 @@ type ScheduleOptions = SendOptions & { readonly [backdateKey]?: number };
  * @param onIgnoredDelay Learns why BullMQ's `delay` cannot be obeyed. That never fails a send.
  */
 export function applySchedule(
+  message: ProducerMessage,
+  options: ScheduleOptions,
+  requireFeature: RequireFeature,
+  onIgnoredDelay?: (error: unknown) => void,
+): ProducerMessage {
+  const scheduled = applyAnySchedule(message, options, requireFeature, onIgnoredDelay);
+  const elapsedMs = options[elapsedKey] ?? 0;
+  return elapsedMs > 0 ? subtractElapsed(scheduled, elapsedMs) : scheduled;
+}
+
+/** Returns options with which a message's delay and time to live started `elapsedMs` ago. */
+export function withElapsed(options: SendOptions, elapsedMs: number): ScheduleOptions {
+  return { ...options, [elapsedKey]: elapsedMs };
+}
+
+/** The broker counts the delay and `expiration - timestamp` from the arrival. */
+function subtractElapsed(message: ProducerMessage, elapsedMs: number): ProducerMessage {
+  const { delayMs = 0, ...rest } = message;
+  const { expiration, timestamp = 0 } = rest;
+  return {
+    ...rest,
+    ...(delayMs > elapsedMs && { delayMs: delayMs - elapsedMs }),
+    ...(expiration && { expiration: Math.max(timestamp + 1, expiration - elapsedMs) }),
+  };
+}
+
+function applyAnySchedule(
   message: ProducerMessage,
   options: SendOptions,
   requireFeature: RequireFeature,

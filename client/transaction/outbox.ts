@@ -7,7 +7,7 @@ import { SpanMqError, type SpanMqErrorCode } from "../errors/errors.ts";
 import { chooseSendMethod, isFifoDestination } from "../message/outgoing.ts";
 import { backdateIfScheduled } from "../producer/schedule.ts";
 import { createDynamoCommitStore } from "./dynamo-store.ts";
-import { restoreGatewayFields } from "./gateway-output.ts";
+import { toGatewaySendOptions } from "./gateway-output.ts";
 import { getHost, type TransactionHost } from "./host.ts";
 import { transactScope } from "./identity.ts";
 import { toSendBody, toSendOptions } from "./output.ts";
@@ -102,7 +102,7 @@ async function sendInOrder(
     // A cancellation covers only earlier sends, and can precede this one. A gateway's output
     // already has its producer's timestamp.
     const options = output.gatewayFields
-      ? restoreGatewayFields(output, toSendOptions(output))
+      ? toGatewaySendOptions(output, output.gatewayFields)
       : backdateIfScheduled(toSendOptions(output), committedAt);
     try {
       await connection[method](output.destination, toSendBody(output), options);

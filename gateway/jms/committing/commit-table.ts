@@ -5,6 +5,7 @@ import {
   type CommitOutbox,
   type ConditionError,
   type ConnectionContext,
+  createGatewayOutput,
   type GatewayCommit,
   getDecodedMessage,
   identify,
@@ -20,7 +21,7 @@ import type { GatewayCounters } from "../../counters.ts";
 import { createLimitedReporter } from "../../limited-reporter.ts";
 import { createWarning } from "../../warning.ts";
 import type { Outgoing } from "../sending/outgoing.ts";
-import { prepareOutputs, toOutput } from "./outputs.ts";
+import { prepareOutputs } from "./outputs.ts";
 import { Sweeper } from "./sweeper.ts";
 
 type WriteResult =
@@ -136,7 +137,9 @@ export class CommitTable {
   #createCommit(messages: readonly Outgoing[]): GatewayCommit {
     const id = randomUUID();
     const key = `gateway|${id}`;
-    const outputs = messages.map(toOutput);
+    const outputs = messages.map(({ destination, body, options }) =>
+      createGatewayOutput(destination, body, options),
+    );
     if (outputs.length === 0) return { key };
     const { network, broker } = this.#context.config;
     const messageId = outputs[0]?.gatewayFields?.jmsMessageId ?? id;
@@ -164,7 +167,10 @@ export class CommitTable {
   }
 
   /** Returns false if no commit has consumed the message. Its FIFO group waits for the sends. */
-  async #finishEarlierCommit(markerKey: string, { id, destination }: SpanMqMessage): Promise<boolean> {
+  async #finishEarlierCommit(
+    markerKey: string,
+    { id, destination }: SpanMqMessage,
+  ): Promise<boolean> {
     const { store } = this.#outbox;
     const marker = await store.read(markerKey);
     if (!marker) return false;

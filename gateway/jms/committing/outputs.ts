@@ -4,10 +4,8 @@ import { randomUUID } from "node:crypto";
 import {
   type ConnectionContext,
   checkMessage,
-  createGatewayOutput,
   gatewayFields,
   maxRowBytes,
-  type Output,
   uploadBody,
 } from "../../../client/internal.ts";
 import { hasLargeMessages } from "../../../core/config/large-messages.ts";
@@ -15,7 +13,7 @@ import { toDestinationKey } from "../../../core/destination/destination.ts";
 import { withPointer } from "../../../core/message/formats/pointer.ts";
 import type { Body } from "../../../core/message/message.ts";
 import { canDeduplicate } from "../sending/duplicate-ids.ts";
-import { hasSchedule, withPublisher } from "../sending/jms-options.ts";
+import { withPublisher } from "../sending/jms-options.ts";
 import type { Outgoing } from "../sending/outgoing.ts";
 
 /**
@@ -29,10 +27,6 @@ export function prepareOutputs(
 ): Promise<Outgoing[]> {
   const identified = messages.map((message) => identifyOutput(context, message, connectionId));
   return Promise.all(identified.map((message) => offloadBody(context, message)));
-}
-
-export function toOutput({ destination, body, options }: Outgoing): Output {
-  return createGatewayOutput(destination, body, options, hasSchedule(options));
 }
 
 function identifyOutput(

@@ -162,7 +162,6 @@ describe("an atomic commit", () => {
     const properties = {
       ratio: { type: "double", value: Number.NaN },
       count: { type: "long", value: "9007199254740993" },
-      AMQ_SCHEDULED_DELAY: { type: "long", value: "5000" },
     } as const;
     const options = { properties, correlationId: "c", jmsType: "t", priority: 7, timestamp: 5_000 };
     const { client } = gateway;
@@ -187,18 +186,25 @@ describe("an atomic commit", () => {
     ]);
   });
 
-  test("keeps the expiration of a swept message", async () => {
+  test.each<[string, number, number | undefined, number]>([
+    ["no delay", 0, undefined, 3],
+    ["a delay that has not ended", 2, 2, 5],
+    ["a delay that has ended", 0.5, undefined, 3.5],
+  ])("keeps the times of a swept message with %s", async (_, delay, dueAfter, expiresAfter) => {
+    const hourMs = 3_600_000;
     const shift = useShiftedDate();
     const table = await createTable();
     const gateway = await table.startGateway();
     const timestamp = Date.now();
-    const expiration = timestamp + 3_600_000;
+    const properties = { AMQ_SCHEDULED_DELAY: { type: "long", value: `${delay * hourMs}` } };
+    const options = { timestamp, expiration: timestamp + 3 * hourMs, properties };
     cutOff(gateway);
-    await (await prepare(gateway, [], ["a", "b"], { timestamp, expiration }))();
-    shift(1_800_000);
+    await (await prepare(gateway, [], ["a", "b"], options as never))();
+    shift(hourMs);
     const [message] = (await sweep(table)).messages;
-    expect(message?.timestamp).toBe(timestamp);
-    expect(Math.abs((message?.expiration ?? 0) - expiration)).toBeLessThan(600_000);
+    const toHours = (time?: number) => time && Math.round((2 * (time - timestamp)) / hourMs) / 2;
+    const times = [message?.deliveryTime, message?.expiration].map(toHours);
+    expect([message?.timestamp, ...times]).toEqual([timestamp, dueAfter, expiresAfter]);
   });
 
   test("keeps the order of FIFO outputs that fill several rows, and empties each row", async () => {
@@ -327,7 +333,10 @@ describe("a message that an earlier commit consumed", () => {
     broker.enqueue(["in", "other"]);
     const consumer = await client.consume("inputs");
     await soon(() => [broker.queue.has("in"), consumer.received.length]).toEqual([false, 1]);
-    expect([consumer.received[0]?.text, broker.problemCodes]).toEqual(["other", ["INPUT_REPEATED"]]);
+    expect([consumer.received[0]?.text, broker.problemCodes]).toEqual([
+      "other",
+      ["INPUT_REPEATED"],
+    ]);
   });
 
   test("is still delivered from another queue", async () => {

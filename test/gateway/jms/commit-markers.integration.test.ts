@@ -37,7 +37,13 @@ async function receiveAfterCommit(committed: Copy, next: Copy) {
     Object.assign(gateway.config, config);
     const commitTable = gateway.service.broker.commitTable as CommitTable;
     const destination = toDestination(from);
-    const message = { ...aMessage(), id: "m", timestamp: Date.now(), destination, ...fields } as Message;
+    const message = {
+      ...aMessage(),
+      id: "m",
+      timestamp: Date.now(),
+      destination,
+      ...fields,
+    } as Message;
     const intake = { handle: async () => true, onUnhandled: () => {} };
     const verdict = await commitTable.skipCommitted(intake, durable)(toReceivedMessage(message, 1));
     return { commitTable, message, isDelivered: verdict === true, broker: gateway.broker };
@@ -63,10 +69,26 @@ test.each<[string, Copy, Copy]>([
 
 test.each<[string, Copy, Copy]>([
   ["another topic of the subscription", subscription, { ...subscription, from: "topic://other" }],
-  ["another client's subscription", subscription, { ...subscription, durable: { ...durable, clientID: "other" } }],
-  ["a subscription that is not durable", subscription, { ...subscription, durable: { ...durable, transient: true } }],
-  ["that subscription at another broker", subscription, { ...subscription, config: { broker: "b" } }],
-  ["that subscription in another network", subscription, { ...subscription, config: { network: "other" } }],
+  [
+    "another client's subscription",
+    subscription,
+    { ...subscription, durable: { ...durable, clientID: "other" } },
+  ],
+  [
+    "a subscription that is not durable",
+    subscription,
+    { ...subscription, durable: { ...durable, transient: true } },
+  ],
+  [
+    "that subscription at another broker",
+    subscription,
+    { ...subscription, config: { broker: "b" } },
+  ],
+  [
+    "that subscription in another network",
+    subscription,
+    { ...subscription, config: { network: "other" } },
+  ],
   ["an ordinary subscriber", subscription, { from: subscription.from }],
   ["a second failure's dead letter", deadLetter("first"), deadLetter("second")],
   ["the redrive of a committed dead letter", deadLetter("first"), { ...queue, fields: redrive }],
