@@ -11,7 +11,7 @@ export const dimensions = {
     "expiring",
     "request",
   ],
-  producer: ["client", "direct", "plain SDK", "entry", "gateway", "bridge"],
+  producer: ["client", "direct", "plain SDK", "entry", "gateway", "atomic gateway", "bridge"],
   consumer: [
     "client",
     "worker",
@@ -21,6 +21,7 @@ export const dimensions = {
     "durable",
     "shared",
     "gateway",
+    "atomic gateway",
     "bridge",
   ],
   event: [

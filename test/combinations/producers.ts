@@ -4,7 +4,7 @@ import type { Entry } from "./ledger.ts";
 import { getBridgeSource, getReplyQueue } from "./network.ts";
 import { sendToEntry, sendToIngress } from "./plain-sdk.ts";
 import type { Broker, Plan } from "./plan.ts";
-import { sendsWithTransact, sendTwiceWithTransact } from "./transactions.ts";
+import { createCommitter, sendsWithTransact, sendTwiceWithTransact } from "./transactions.ts";
 import { minuteMs, type World } from "./world.ts";
 
 export interface Producer {
@@ -20,6 +20,7 @@ const producers: Record<Plan["producer"], (world: World, broker: Broker) => Prom
   "plain SDK": openPlainSdk,
   entry: openPlainSdk,
   gateway: openGateway,
+  "atomic gateway": openGateway,
   bridge: (world, broker) => openClient(world, broker, getBridgeSource(world.plan, broker)),
 };
 
@@ -90,7 +91,9 @@ async function openPlainSdk(world: World, broker: Broker): Promise<Producer> {
 }
 
 async function openGateway(world: World, broker: Broker): Promise<Producer> {
-  const client = await world.connectThroughGateway(broker);
+  const isAtomic = world.plan.producer === "atomic gateway";
+  const client = await world.connectThroughGateway(broker, isAtomic);
+  const commit = await createCommitter(client, isAtomic);
   const sender = await client.createProducer(world.plan.destination);
   let replyTo: string | undefined;
   if (world.plan.message === "request") {
@@ -104,20 +107,23 @@ async function openGateway(world: World, broker: Broker): Promise<Producer> {
   }
   return {
     send: ({ body, groupId, delayMs, timeToLive, deduplicationId }) =>
-      sender
-        .send({
-          body,
-          durable: true,
-          ...(replyTo && { reply_to: replyTo }),
-          ...(groupId && { group_id: groupId }),
-          ...(timeToLive && { ttl: timeToLive }),
-          ...(delayMs && { message_annotations: { "x-opt-delivery-delay": delayMs } }),
-          ...(deduplicationId && { application_properties: { _AMQ_DUPL_ID: deduplicationId } }),
-        })
-        .catch((error) => {
-          // Vitest cannot print an AMQP error.
-          throw new Error(error.description ?? error.message);
-        }),
+      commit((transactionId) =>
+        sender.send(
+          {
+            body,
+            durable: true,
+            ...(replyTo && { reply_to: replyTo }),
+            ...(groupId && { group_id: groupId }),
+            ...(timeToLive && { ttl: timeToLive }),
+            ...(delayMs && { message_annotations: { "x-opt-delivery-delay": delayMs } }),
+            ...(deduplicationId && { application_properties: { _AMQ_DUPL_ID: deduplicationId } }),
+          },
+          transactionId,
+        ),
+      ).catch((error) => {
+        // Vitest cannot print an AMQP error.
+        throw new Error(error.description ?? error.message);
+      }),
     cancel: createOperatorCancel(world, broker),
   };
 }

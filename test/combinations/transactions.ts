@@ -1,3 +1,4 @@
+import type { Typed } from "rhea";
 import {
   type Connection,
   type Handler,
@@ -6,6 +7,7 @@ import {
   transactional,
 } from "../../client/index.ts";
 import { sendReply } from "../../client/request/reply.ts";
+import type { JmsClient } from "../gateway/jms/jms-client.ts";
 import type { Entry } from "./ledger.ts";
 import { getTable } from "./network.ts";
 import type { Broker, Plan } from "./plan.ts";
@@ -55,5 +57,26 @@ export function createTransactionalHandler(
   return async (message) => {
     await commit(message);
     await commit(message);
+  };
+}
+
+/**
+ * Returns a function that runs a gateway client's work, in a transaction if it is atomic. Each
+ * transaction also sends to a temporary queue, so that no commit skips the table.
+ */
+export async function createCommitter(
+  client: JmsClient,
+  isAtomic: boolean,
+): Promise<(work: (transactionId?: Typed) => Promise<void>) => Promise<void>> {
+  if (!isAtomic) return (work) => work();
+  const coordinator = await client.createCoordinator();
+  const { receiver } = await client.createConsumer({ dynamic: true });
+  receiver.on("message", ({ delivery }) => delivery.accept());
+  const receipts = await client.createProducer(receiver.source.address);
+  return async (work) => {
+    const transactionId = await coordinator.begin();
+    await work(transactionId);
+    await receipts.send("receipt", transactionId);
+    await coordinator.commit(transactionId);
   };
 }

@@ -67,9 +67,11 @@ export async function startWorld(plan: Plan) {
     },
 
     /** Starts a gateway with one AMQP client. `close` ends both. */
-    async connectThroughGateway(broker: Broker): Promise<JmsClient> {
+    async connectThroughGateway(broker: Broker, isAtomic: boolean): Promise<JmsClient> {
       const options = { network: "shop", ...locate(broker), port: 0, onProblem };
-      const gateway = await createGateway(options);
+      const gateway = await createGateway(
+        isAtomic ? { ...options, transactionTable: getTable(broker) } : options,
+      );
       cleanups.push(gateway.close);
       const client = await connectJms(gateway.port);
       return { ...client, close: () => client.close().then(gateway.close) };

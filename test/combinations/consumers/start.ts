@@ -2,12 +2,12 @@ import type { BatchHandler, Connection, Handler } from "../../../client/index.ts
 import { getBridgeRoleName } from "../../../core/destination/physical-name.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { buildArn } from "../../../local/resources/resource-type.ts";
-import { type Received, settle } from "../../gateway/jms/jms-client.ts";
+import { acceptIn, type Received, settle } from "../../gateway/jms/jms-client.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { getAddresses, getBridgeTargetArn, regions } from "../network.ts";
 import { handlePlainMessage, pollQueue } from "../plain-sdk.ts";
 import type { Broker, Plan } from "../plan.ts";
-import { createTransactionalHandler } from "../transactions.ts";
+import { createCommitter, createTransactionalHandler } from "../transactions.ts";
 import type { World } from "../world.ts";
 
 export type Stop = () => Promise<unknown>;
@@ -24,6 +24,7 @@ const consumers: Record<Plan["consumer"], (world: World, broker: Broker) => Prom
     return () => Promise.all(members.map((stop) => stop()));
   },
   gateway: startGateway,
+  "atomic gateway": startGateway,
   bridge: startBridge,
 };
 
@@ -82,21 +83,26 @@ function createHandler(world: World, broker: Broker, connection: Connection): Ha
 }
 
 async function startGateway(world: World, broker: Broker): Promise<Stop> {
-  const client = await world.connectThroughGateway(broker);
+  const isAtomic = world.plan.consumer === "atomic gateway";
+  const client = await world.connectThroughGateway(broker, isAtomic);
+  const commit = await createCommitter(client, isAtomic);
   const replier = await client.createProducer({});
   const { receiver } = await client.createConsumer(world.plan.destination);
 
-  async function handle({ message }: Received): Promise<"accept" | "fail"> {
-    if (world.ledger.rejects(message.body)) return "fail";
+  async function handle(received: Received): Promise<void> {
+    const { message } = received;
+    if (world.ledger.rejects(message.body)) return settle(received, "fail");
     const body = world.ledger.handle(message.body);
     const { reply_to: to, correlation_id = message.message_id as string } = message;
-    if (to) await replier.send({ to, body, correlation_id });
-    return "accept";
+    await commit(async (transactionId) => {
+      if (to) await replier.send({ to, body, correlation_id }, transactionId);
+      await (transactionId ? acceptIn(transactionId, received) : settle(received, "accept"));
+    });
   }
 
   let handling = Promise.resolve();
   receiver.on("message", (received: Received) => {
-    handling = handling.then(async () => settle(received, await handle(received)));
+    handling = handling.then(() => handle(received));
   });
   await sleep(10_000);
   return () => handling.then(client.close);
