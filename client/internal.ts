@@ -68,7 +68,7 @@ export {
   pendingError,
   sendOutputs,
 } from "./transaction/outbox.ts";
-export type { GatewayCommit, Output } from "./transaction/store.ts";
+export type { GatewayCommit } from "./transaction/store.ts";
 export { sweep } from "./transaction/sweep.ts";
 export type { ConditionError } from "./transaction/writes.ts";
 export { createScheduleChecker } from "./warnings/broker-properties.ts";
