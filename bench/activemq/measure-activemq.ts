@@ -1,6 +1,6 @@
 import { captureBacklog, type FillQueue } from "../client/backlog.ts";
 import { stopRouting } from "../client/measure-client.ts";
-import { purge, readDepth } from "../harness/queues.ts";
+import { purge, sumOfDepths } from "../harness/queues.ts";
 import { until } from "../harness/until.ts";
 import { median } from "../median.ts";
 import { type RowResult, toResultRow } from "./results.ts";
@@ -66,8 +66,10 @@ async function runOnGateway(setup: Setup, row: Row, fill?: FillQueue): Promise<G
   const { broker, gateway, ports } = setup;
   const messages = row.messages.gateway;
   const ingress = row.queue.endsWith(".fifo") ? broker.ingressFifo : broker.ingress;
-  const queue = isSendRow(row) ? ingress : broker.queue(row.queue);
-  if (isSendRow(row)) await purge([queue]);
+  const queue = broker.queue(row.queue);
+  // The last polls of a disabled event source still route a few messages.
+  const queues = [ingress, queue];
+  if (isSendRow(row)) await purge(queues);
   if (row.action === "consume") await fill?.(queue, messages);
   const callsBefore = await gateway.call("countAwsCalls");
   const cpuBefore = await gateway.call("readCpuMicros");
@@ -78,7 +80,7 @@ async function runOnGateway(setup: Setup, row: Row, fill?: FillQueue): Promise<G
     messages,
   );
   const depth = isSendRow(row) ? messages : 0;
-  await until(async () => (await readDepth(queue)) === depth, `${queue.url} holds ${depth}`);
+  await until(async () => (await sumOfDepths(queues)) === depth, `${row.queue} holds ${depth}`);
   return {
     ms,
     calls: ((await gateway.call("countAwsCalls")) - callsBefore) / messages,

@@ -30,19 +30,10 @@ const consume = { ...send, action: "consume" } as const;
 const commit = { ...consume, commitEvery: 1 } as const;
 /** SQS returns a group's next ten messages once the previous ten are deleted. */
 const fifoRuns = { queue: "orders.fifo", messages: medium, limitMs: sqs / batch } as const;
-const request = { action: "request", messages: { gateway: 40, activemq: 200 } } as const;
+const request = { action: "request", messages: { gateway: 60, activemq: 200 } } as const;
 
-/** The rows that need the broker's routing come first, because the first send row stops it. */
+/** The listeners warm the gateway up for the requests. The send rows come last, and stop routing. */
 export const rows = {
-  // Two messages enter SQS and two leave it, each in half a call. The reply passes in memory.
-  request: { ...request, queue: "quotes", limitMs: 2 * sqs + dynamodb },
-  "request-direct": { ...request, queue: "direct", limitMs: sqs },
-  "fifo-end-to-end": {
-    action: "sendAndConsume",
-    queue: "orders.fifo",
-    messages: { gateway: 150, activemq: 500 },
-    limitMs: fifoDispatchMs,
-  },
   "auto-acknowledge": { ...consume, messages: fast, limitMs: pipelinedMs },
   commit,
   "commit-10-listeners": { ...commit, sessions: 10, messages: medium, limitMs: sqs / 10 },
@@ -55,6 +46,15 @@ export const rows = {
   "fifo-auto-acknowledge": { ...consume, ...fifoRuns },
   "fifo-commit": { ...commit, queue: "orders.fifo" },
   "fifo-commit-deferred": { ...commit, ...fifoRuns, defersDeletes: true },
+  // Two messages enter SQS and two leave it, each in half a call. The reply passes in memory.
+  request: { ...request, queue: "quotes", limitMs: 2 * sqs + dynamodb },
+  "request-direct": { ...request, queue: "direct", limitMs: sqs },
+  "fifo-end-to-end": {
+    action: "sendAndConsume",
+    queue: "orders.fifo",
+    messages: { gateway: 150, activemq: 500 },
+    limitMs: fifoDispatchMs,
+  },
   send,
   "send-10-sessions": { ...send, sessions: 10, messages: medium, limitMs: sqs / 10 },
   "send-async": { ...send, isAsync: true, messages: fast, limitMs: pipelinedMs },
