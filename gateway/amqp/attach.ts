@@ -8,7 +8,7 @@ import { readUnsubscribeKey, serveBrowser, serveConsumer } from "./consumer.ts";
 import type { Link, Transfer } from "./link.ts";
 import { serveProducer } from "./producer.ts";
 import type { AmqpScope, LinkHandler } from "./scope.ts";
-import { toAmqpError } from "./wire/errors.ts";
+import { toCoordinatorError } from "./wire/errors.ts";
 import {
   acceptedState,
   coordinatorTarget,
@@ -141,7 +141,7 @@ function serveUnsubscribe(
 
 /** Serves a link on which the client begins and ends transactions. They end with the link. */
 function serveCoordinator(
-  { connection: { transactions } }: AmqpScope,
+  { connection: { transactions }, isQpidJms }: AmqpScope,
   link: Link,
   capabilities: readonly string[],
 ): LinkHandler {
@@ -157,7 +157,9 @@ function serveCoordinator(
   // Qpid JMS sends the next declare with each commit, and expects the answers in that order.
   let lastAnswer = Promise.resolve();
   link.onTransfer(({ bytes, settle }: Transfer) => {
-    const state = execute(bytes).catch((error: unknown) => rejectedState(toAmqpError(error)));
+    const state = execute(bytes).catch((error: unknown) =>
+      rejectedState(toCoordinatorError(error, isQpidJms)),
+    );
     lastAnswer = lastAnswer.then(async () => {
       settle(await state);
       link.grantCredit(1);

@@ -39,3 +39,13 @@ export function toAmqpError(error: unknown): AmqpError {
   if (reason === "client-id-in-use") return invalidFieldError("container-id", description);
   return { condition: conditions[reason], description };
 }
+
+/**
+ * Qpid JMS reports a commit as in doubt if it fails with the standard condition for a rollback, and
+ * as rolled back if it fails with any other. It therefore gets the condition that ActiveMQ sends.
+ */
+export function toCoordinatorError(error: unknown, isQpidJms: boolean): AmqpError {
+  const { reason, message: description } = toRefusal(error);
+  if (isQpidJms && reason === "rolled-back") return { condition: "failed", description };
+  return toAmqpError(error);
+}

@@ -75,6 +75,19 @@ test("a commit whose outputs AWS all refused is a rollback", async () => {
   expect((await consumer.take(2)).message.body).toBe("in");
 });
 
+test("gives Qpid JMS ActiveMQ's condition, because it reads the standard one as in doubt", async () => {
+  const { broker, connect } = await startGateway();
+  const client = await connect(undefined, "QpidJMS");
+  const coordinator = await client.createCoordinator();
+  const id = await coordinator.begin();
+  await (await client.createProducer("outputs")).send("out", id);
+  broker.beforeCall = (action) => action === "SendMessage" && Promise.reject(accessDenied());
+  await expect(coordinator.commit(id)).rejects.toMatchObject({
+    condition: "failed",
+    description: expect.stringContaining("the transaction was rolled back"),
+  });
+});
+
 test.each([
   ["an output is in doubt", "SendMessage", new Error("timed out")],
   ["only some outputs were sent", "Publish", accessDenied()],
