@@ -50,6 +50,7 @@ function toLimitFlag(name: string, value: number | undefined): string[] {
 }
 
 function toDrainFlag(timeoutMs: number): string {
+  if (timeoutMs < 1) throw new Error("drainTimeout must be at least 1 millisecond");
   if (timeoutMs <= maxDrainSeconds * 1_000) return `--drain-timeout=${timeoutMs}ms`;
   throw new Error(
     `drainTimeout can be at most ${maxDrainSeconds} seconds, because Fargate kills a task ` +

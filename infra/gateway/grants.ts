@@ -10,26 +10,32 @@ import {
 } from "../../core/destination/destination.ts";
 import { fifoSuffix, isFifo } from "../../core/destination/fifo.ts";
 import { compileFilter, isPattern } from "../../core/destination/filter.ts";
+import { isTemporary } from "../../core/destination/temporary.ts";
 import { parseGrantDestinations } from "../access/destinations.ts";
 import { formatArnForNag } from "../constructs/function.ts";
 import type { GatewayServiceProps } from "./props.ts";
 
 /** Lets the gateway send to and consume from its destinations, and subscribe to its `topics`. */
 export function grantDestinations(role: IRole, props: GatewayServiceProps): void {
-  const { broker, destinations, topics = [], fifo = [] } = props;
+  const { broker, destinations, topics, fifo = [] } = props;
   const patterns = parseGrantDestinations(fifo);
-  const mistake = patterns.find(isFifo);
+  const mistake = patterns.find((each) => isFifo(each) || isTemporary(each));
   if (mistake)
     throw new Error(`fifo: give the name that applications use, not ${toDestinationKey(mistake)}`);
   const names = listGrantedNames(destinations.map(toDestinationText), patterns);
-  const kept = topics.map((name) =>
-    toDestinationKey(toDestination(normalizeScheme(name), "topic")),
-  );
+  const kept = parseTopics(topics).map(toDestinationKey);
   const grant = broker
     .grantSend(role, ...names)
     .combine(broker.grantConsume(role, ...names, ...listGrantedNames(kept, patterns)));
   const reason = "Destinations are created at run time, so access is limited by a name prefix.";
   acknowledgeWildcards(role, grant, reason);
+}
+
+/** Parses the prop `topics`, in which a name without a scheme is a topic. */
+export function parseTopics(names: readonly string[] = []): Destination[] {
+  return parseGrantDestinations(
+    names.map((name) => toDestinationKey(toDestination(normalizeScheme(name), "topic"))),
+  );
 }
 
 /** Lets a task download the gateway. */
