@@ -4,7 +4,7 @@ import type { AdminNetwork } from "../../admin/brokers/network.ts";
 import type { BrokerOptions, Connection } from "../../client/index.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { Network } from "../../core/config/network.ts";
-import { describeFailure } from "../../core/error-text.ts";
+import { describeWithCause } from "../../core/error-text.ts";
 import { createIntegerParser, defaultPort, maxPort } from "../terminal/arguments.ts";
 import { CliError, exitCodes, hasErrorCode } from "../terminal/errors.ts";
 import { escapeLine, printStatus } from "../terminal/output.ts";
@@ -199,5 +199,5 @@ function isConnectionRefused(error: unknown): boolean {
 }
 
 function printProblem({ message, cause }: Error): void {
-  printStatus(`warning: ${message}${cause === undefined ? "" : ` (${describeFailure(cause)})`}`);
+  printStatus(`warning: ${describeWithCause({ message, cause })}`);
 }

@@ -39,8 +39,14 @@ export async function loadTls(
       exitCodes.usage,
     );
   return {
-    cert: certPath === undefined ? getPem(certVariable) : await readPem("--tls-cert", certPath),
-    key: keyPath === undefined ? getPem(keyVariable) : await readPem("--tls-key", keyPath),
+    cert:
+      certPath === undefined
+        ? getPem(certVariable, "certificate")
+        : await readPem("--tls-cert", certPath),
+    key:
+      keyPath === undefined
+        ? getPem(keyVariable, "private key")
+        : await readPem("--tls-key", keyPath),
   };
 }
 
@@ -71,11 +77,14 @@ function parseJson(source: string, bytes: Buffer): unknown {
   }
 }
 
-function getPem(variable: string): string {
+function getPem(variable: string, label: "certificate" | "private key"): string {
   // A secret that was pasted into a JSON field often has escaped line breaks. PEM has no backslash.
   const pem = (process.env[variable] ?? "").replaceAll(/(?:\\r)?\\n/g, "\n");
-  if (pem.includes("-----BEGIN ")) return pem;
-  throw new CliError(`${variable} must hold PEM text, and not a file's path.`, exitCodes.usage);
+  const refuse = (problem: string) => new CliError(`${variable} ${problem}`, exitCodes.usage);
+  if (!pem.trim()) throw refuse(`is empty: set it to the PEM text of a ${label}, or unset it.`);
+  if (!pem.includes("-----BEGIN ")) throw refuse("must hold PEM text, and not a file's path.");
+  if (pem.includes(`${label.toUpperCase()}-----`)) return pem;
+  throw refuse(`holds no ${label}. Are the two variables swapped?`);
 }
 
 async function readPem(flag: string, path: string): Promise<string> {

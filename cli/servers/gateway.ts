@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { describeFailure } from "../../core/error-text.ts";
+import { describeFailure, describeWithCause } from "../../core/error-text.ts";
 import type { GatewayAccess, GatewayOptions, SpanMqGateway } from "../../gateway/index.ts";
 import { defaultLimits } from "../../gateway/limits.ts";
 import { createWarning } from "../../gateway/warning.ts";
@@ -175,8 +175,9 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
     print(flags.json ? toJson({ time, ...fields }) : escapeLine(`${time} ${text}`));
   }
 
-  function onProblem({ message, cause, code = "UNKNOWN" }: Error & { code?: string }): void {
-    const detail = cause === undefined ? message : `${message} (${describeFailure(cause)})`;
+  function onProblem(problem: Error & { code?: string }): void {
+    const { code = "UNKNOWN" } = problem;
+    const detail = describeWithCause(problem);
     if (flags.json) log({ event: "warning", code, detail }, detail);
     else printStatus(escapeLine(`${new Date().toISOString()} warning: ${detail}`));
   }

@@ -29,7 +29,7 @@ export interface TransactionalOptions extends OutboxOptions {
 export interface TransactOptions extends OutboxOptions {
   /**
    * An idempotency key of up to 256 characters. The calls with one id commit once.
-   * @default every call commits
+   * @default every call commits, also with `storeResult` or `fingerprint`
    */
   readonly id?: string | undefined;
   /** How long to wait for the outputs after the commit. Their sends then continue. @default 2000 */

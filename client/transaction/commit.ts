@@ -87,6 +87,8 @@ async function fillAndCommit(
   await outbox.host.context.watch?.refresh();
   const effects = await collectEffects(outbox.host, fill);
   const { result, writes, outputs, onRefusal } = effects;
+  // `transact` refuses this key, whatever its value.
+  if (attempt.recordCall && "later" in Object(result)) return { later: 0 };
   const outcome = toOutcome(result);
   if (outcome !== "acknowledge") return outcome;
   // A handler that ran out of time may have stopped halfway.

@@ -90,10 +90,7 @@ export async function transact(
       { outbox, identity, recordCall, withoutTimeout: (work) => work() },
       handler,
     );
-    if ("later" in commit)
-      throw new SpanMqError("transact has no message to postpone: throw to commit nothing", {
-        code: "INVALID_RESULT",
-      });
+    if ("later" in commit) throw reservedKeyError();
     const record = decodeCallRecord(commit);
     if (fingerprint && record.fingerprint && fingerprint !== record.fingerprint)
       throw mismatchError(id);
@@ -108,6 +105,14 @@ export async function transact(
   } finally {
     await sweep;
   }
+}
+
+function reservedKeyError(): SpanMqError {
+  return new SpanMqError(
+    'nothing was written or sent, because the key "later" is reserved for postponing a message, ' +
+      "and transact has none: rename the result's key, or throw to commit nothing",
+    { code: "INVALID_RESULT" },
+  );
 }
 
 function mismatchError(id: string): SpanMqError {

@@ -116,6 +116,7 @@ export class Transactions {
     } catch (cause) {
       this.#undo(transaction);
       const text = `the transaction was rolled back: ${describeFailure(cause)}`;
+      commitTable?.reportRefusal(text);
       throw new Refusal("rolled-back", text);
     } finally {
       this.#committingCount -= 1;

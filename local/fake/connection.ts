@@ -7,7 +7,7 @@ import { toSubscriptionKey } from "../../client/consumer/durable.ts";
 import { parseDurableOptions, parseSharedOption } from "../../client/consumer/sharing.ts";
 import { buildSpec, type ConsumerOptions, withExclusive } from "../../client/consumer/spec.ts";
 import type { Definition } from "../../client/definition/define.ts";
-import { closedError, invalidArgument } from "../../client/errors/errors.ts";
+import { closedError, invalidArgument, type SpanMqError } from "../../client/errors/errors.ts";
 import { serializeBody } from "../../client/message/body.ts";
 import type { Handler } from "../../client/message/handler.ts";
 import {
@@ -23,7 +23,7 @@ import { checkTemporaryOptions } from "../../client/request/temporary-consumers.
 import { unknownTemporaryError } from "../../client/request/temporary-destinations.ts";
 import { exposeHost } from "../../client/transaction/host.ts";
 import { ConditionError, getAction } from "../../client/transaction/writes.ts";
-import { guardProblemListener } from "../../client/warnings/listener.ts";
+import { guardProblemListener, printProblem } from "../../client/warnings/listener.ts";
 import { createDestinationChecker } from "../../client/warnings/suspicious-destinations.ts";
 import { createOptionChecker } from "../../client/warnings/unknown-options.ts";
 import { prepareBatchWorker } from "../../client/worker/handlers.ts";
@@ -55,7 +55,9 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
   const writes: FakeConnection["writes"][number][] = [];
   const onProblem = guardProblemListener((problem) => {
     problems.push(problem);
-    return settings.onProblem?.(problem);
+    if (settings.onProblem) return settings.onProblem(problem);
+    // A test often causes other problems on purpose, but rarely this one.
+    if ((problem as SpanMqError).code === "UNKNOWN_OPTION") printProblem(problem);
   });
   const checkOptions = createOptionChecker(onProblem);
   const checkDestination = createDestinationChecker(onProblem);

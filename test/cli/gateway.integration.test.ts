@@ -2,6 +2,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
 import { createReloader } from "../../cli/servers/gateway.ts";
 import { loadTls, loadUsers } from "../../cli/servers/gateway-files.ts";
+import { describeWithCause } from "../../core/error-text.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
 
 const login = { username: "orders", password: " s3crét " };
@@ -113,16 +114,32 @@ test("reads the certificate and key from variables, unless a flag names a file",
   expect(await loadTls(writeFile(`${cert}C`), undefined)).toEqual({ cert: `${cert}C`, key });
 });
 
-test.for(["", "/run/secrets/s3cret.pem"])(
-  "refuses %j as a key, without quoting it",
-  async (key) => {
-    vi.stubEnv("SPANMQ_GATEWAY_TLS_CERT", "-----BEGIN CERTIFICATE-----");
-    vi.stubEnv("SPANMQ_GATEWAY_TLS_KEY", key);
-    await expect(loadTls(undefined, undefined)).rejects.toThrow(
-      /^SPANMQ_GATEWAY_TLS_KEY must hold PEM text, and not a file's path\.$/,
-    );
-  },
-);
+test.for([
+  ["KEY", "", "is empty: set it to the PEM text of a private key, or unset it."],
+  ["KEY", "/run/secrets/s3cret.pem", "must hold PEM text, and not a file's path."],
+  ["KEY", "-----BEGIN CERTIFICATE-----", "holds no private key. Are the two variables swapped?"],
+  [
+    "CERT",
+    "-----BEGIN EC PRIVATE KEY-----",
+    "holds no certificate. Are the two variables swapped?",
+  ],
+])("refuses the TLS variable %s with %j, without quoting it", async ([name, value, problem]) => {
+  vi.stubEnv("SPANMQ_GATEWAY_TLS_CERT", "-----BEGIN CERTIFICATE-----");
+  vi.stubEnv("SPANMQ_GATEWAY_TLS_KEY", "-----BEGIN PRIVATE KEY-----");
+  vi.stubEnv(`SPANMQ_GATEWAY_TLS_${name}`, value);
+  await expect(loadTls(undefined, undefined)).rejects.toMatchObject({
+    message: `SPANMQ_GATEWAY_TLS_${name} ${problem}`,
+  });
+});
+
+test("prints the cause of a warning once", () => {
+  const cause = new Error("timed out");
+  expect(describeWithCause(new Error("a send failed", { cause }))).toBe(
+    "a send failed (timed out)",
+  );
+  const text = "outputs are pending (timed out). Send them";
+  expect(describeWithCause(new Error(text, { cause }))).toBe(text);
+});
 
 test.concurrent.for([
   [["--listen", "0.0.0.0:0"], "clients must log in"],

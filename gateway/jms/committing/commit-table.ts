@@ -47,6 +47,8 @@ interface Intake<Verdict> {
  */
 export class CommitTable {
   readonly sweeper: Sweeper;
+  /** Logs why the gateway rolled a commit back. */
+  readonly reportRefusal: (text: string) => void;
   readonly #context: ConnectionContext;
   readonly #outbox: CommitOutbox;
   readonly #counters: Required<GatewayCounters>;
@@ -61,6 +63,7 @@ export class CommitTable {
     counters: Required<GatewayCounters>,
   ) {
     this.sweeper = new Sweeper(outbox);
+    this.reportRefusal = createLimitedReporter("COMMIT_REFUSED", context.onProblem);
     this.#context = context;
     this.#outbox = outbox;
     this.#counters = counters;
@@ -69,8 +72,17 @@ export class CommitTable {
 
   /** Rejects if the table, its index or the permission to read them is missing. */
   async start(): Promise<void> {
-    await this.#outbox.store.read("gateway|start");
-    await this.#outbox.store.listPending(0);
+    try {
+      await this.#outbox.store.read("gateway|start");
+      await this.#outbox.store.listPending(0);
+    } catch (error) {
+      const { message, cause } = error as Error;
+      if ((cause as Error | undefined)?.name !== "ValidationException") throw error;
+      const text =
+        `${message}. The table needs the string partition key "claim" and no sort key, and a ` +
+        'global index "pending" with the number partition key "pendingSince"';
+      throw new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause });
+    }
     this.sweeper.start();
   }
 

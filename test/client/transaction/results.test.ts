@@ -172,3 +172,27 @@ describe("outputs", () => {
     expect(connection.sent.map(({ id }) => id)).toEqual(ids);
   });
 });
+
+test.for([1, false])("says that the key later is reserved, given %j", async (later) => {
+  const { stored, commit } = setUp();
+  await expect(transact(() => ({ later }), stored)).rejects.toMatchObject({
+    code: "INVALID_RESULT",
+    message: expect.stringContaining('the key "later" is reserved'),
+  });
+  expect(commit).not.toHaveBeenCalled();
+});
+
+test("commits every call without an id, and returns its own value", async () => {
+  const options = { ...setUp().stored, id: undefined, fingerprint: "same" };
+  for (const value of [1, 2])
+    expect(await transact(() => value, options)).toMatchObject({ isNew: true, value });
+});
+
+test("prints a misspelt option on a fake connection, as on a real one", async () => {
+  const print = vi.spyOn(console, "error").mockImplementation(ignore);
+  onTestFinished(() => print.mockRestore());
+  const { connection, options } = setUp();
+  await transact(ignore, { ...options, storeResults: true } as never);
+  expect(connection.problems).toMatchObject([{ code: "UNKNOWN_OPTION" }]);
+  expect(print.mock.calls.join()).toContain('unknown transact option "storeResults"');
+});
