@@ -201,10 +201,9 @@ async function runLocal(fileArgument: string | undefined, flags: LocalFlags): Pr
       });
     if (flags.writeEnv !== undefined) writeEnvironmentFile(flags.writeEnv, summary.environment);
     const report = pending.length > 0 ? { ...summary, pending } : summary;
-    print(flags.json ? toJson({ ...report, consoleUrl: webConsole?.url }) : formatSummary(summary));
+    const text = formatSummary(summary, flags.transactionTable);
+    print(flags.json ? toJson({ ...report, consoleUrl: webConsole?.url }) : text);
     if (webConsole && !flags.json) print(`Web console: ${webConsole.url}\n`);
-    if (flags.gateway && flags.transactionTable)
-      printStatus(`Atomic commits are on, with table ${flags.transactionTable}.`);
     const state = pending.length === 0 ? "ready" : "running";
     printStatus(`Network ${config.network} is ${state}. Press Ctrl-C to stop.`);
     const commands = readDrillCommands(network);

@@ -65,7 +65,7 @@ export function summarizeNetwork(
   };
 }
 
-export function formatSummary(summary: LocalSummary): string {
+export function formatSummary(summary: LocalSummary, transactionTable?: string): string {
   const { brokers, standIns, environment } = summary;
   const sections = brokers.map(({ id, region, resources }) =>
     formatResources(`Broker ${id} (${region})`, resources),
@@ -83,6 +83,7 @@ export function formatSummary(summary: LocalSummary): string {
     const gateways = brokers.flatMap(({ id, [field]: url }) => (url ? [`${id}  ${url}`] : []));
     if (gateways.length > 0) sections.push([`${protocol} gateways`, ...gateways].join("\n  "));
   }
+  if (transactionTable) sections.push(`Atomic commits are on, with table ${transactionTable}.`);
   if (summary.protected.length > 0) sections.push(["Protected", ...summary.protected].join("\n  "));
   if (standIns.length > 0)
     sections.push(formatResources("Stand-ins for existing AWS resources", standIns));

@@ -41,7 +41,7 @@ let endpoint: string;
 beforeAll(async () => {
   const handler = `c:jobs=${import.meta.dirname}/../local/handlers/plain.mjs#describeEnvironment`;
   const flags = ["--handler", handler, "--table", "entries:account:time", "--table", "users:id"];
-  const ports = ["--openwire-port", "0", "--stomp-port", "0", "--transaction-table", "once"];
+  const ports = ["--openwire-port", "0", "--stomp-port", "0"];
   local = startCli(["local", ...flags, "--port", "0", ...ports, "--json"], { cwd });
   endpoint = JSON.parse(await local.waitFor("stdout", "\n")).environment.AWS_ENDPOINT_URL_SQS;
   clients = clientsFor(
@@ -69,12 +69,6 @@ test("forwards topic messages over two links as soon as it is ready", async () =
   }
   expect((await receiveBodies(sqs, QueueUrl, 2, 60_000)).toSorted()).toEqual(topics);
   expect(await local.waitFor("stderr", "Ctrl-C")).not.toContain("not ready");
-});
-
-test("says that atomic commits are on", async () => {
-  expect(await local.waitFor("stderr", "Ctrl-C")).toContain(
-    "Atomic commits are on, with table once.",
-  );
 });
 
 test("has a gateway for each broker", async () => {
