@@ -43,7 +43,11 @@ export const rows = {
     messages: { gateway: 2_500, activemq: 500 },
     limitMs: pipelinedMs,
   },
-  "fifo-auto-acknowledge": { ...consume, ...fifoRuns },
+  "fifo-auto-acknowledge": {
+    ...consume,
+    ...fifoRuns,
+    messages: { gateway: medium.gateway, activemq: fast.activemq },
+  },
   "fifo-commit": { ...commit, queue: "orders.fifo" },
   "fifo-commit-deferred": { ...commit, ...fifoRuns, defersDeletes: true },
   // Two messages enter SQS and two leave it, each in half a call. The reply passes in memory.
