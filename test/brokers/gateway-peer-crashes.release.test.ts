@@ -27,11 +27,14 @@ afterAll(() => setup?.stop());
 /**
  * Sends through a queue and a durable subscription in each direction. `interrupt` runs while the
  * gate holds back messages and answers.
+ *
+ * @param once What SpanMQ's consumers must get only once.
  */
 async function interruptTraffic(
   name: string,
   port: number,
   interrupt: (steps: { cut(): void; open(): void; reconnect(): Promise<unknown> }) => Promise<void>,
+  once: "texts" | "copies" = "texts",
 ) {
   const { dc1, consume, send, waitForPeerConsumer } = setup;
   const gate = await startGate(port, "payload-");
@@ -72,7 +75,7 @@ async function interruptTraffic(
     expect(new Set(await subscription.read())).toEqual(new Set(texts));
   }, visibilityWait);
   await dc1.waitFor(queueIn, { messages: 0 });
-  for (const consumer of spanMq) await expectOnce(() => consumer.texts, texts);
+  for (const consumer of spanMq) await expectOnce(() => consumer[once], texts);
 }
 
 test("a cut connection loses nothing, and SpanMQ drops the resends", options, async () => {
@@ -92,7 +95,7 @@ test("a killed ActiveMQ loses nothing", options, async () => {
 test("an SQS outage loses nothing", options, async () => {
   const { network, problems } = setup;
   const gateway = await setup.startGateway();
-  await interruptTraffic("outage", gateway.openwirePort ?? 0, async ({ open }) => {
+  async function failSqs({ open }: { open(): void }): Promise<void> {
     network.fail("us", { service: "sqs" });
     open();
     await vi.waitUntil(
@@ -100,7 +103,9 @@ test("an SQS outage loses nothing", options, async () => {
       wait,
     );
     network.restore("us");
-  });
+  }
+  // The outage can also fail a consumer's delete, and SQS then delivers that message again.
+  await interruptTraffic("outage", gateway.openwirePort ?? 0, failSqs, "copies");
 });
 
 test("one of two gateways is active, and the other takes over", options, async () => {

@@ -125,12 +125,17 @@ export async function startPeerNetwork(
     async consume(broker: "us" | "eu", address: string, clientID?: string, selector?: string) {
       const connection = await open(broker, clientID);
       const texts: string[] = [];
-      const handle = ({ text }: { text: string }) => void texts.push(text);
+      /** Leaves out each redelivery of an SQS message that the consumer has had before. */
+      const copies: string[] = [];
+      function handle({ text, redelivered }: { text: string; redelivered: boolean }): void {
+        if (!redelivered || !texts.includes(text)) copies.push(text);
+        texts.push(text);
+      }
       if (clientID) await connection.subscribeDurable(address, "audit", handle);
       else if (address.startsWith("topic:")) await connection.subscribe(address, handle);
       else await connection.consume(address, handle, selector ? { selector } : {});
       await connection.ready({ timeout: wait.timeout });
-      return { texts, connection };
+      return { texts, copies, connection };
     },
     async send(broker: "us" | "eu", address: string, texts: string[]) {
       const connection = await open(broker);
