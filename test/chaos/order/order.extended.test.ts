@@ -11,13 +11,13 @@ async function listViolations(seeds: readonly number[]): Promise<string[]> {
   return violations;
 }
 
-// The patches in test/faults that name these two tests are caught by seeds 1, 50 and 36.
+// The patches in test/faults that name these two tests are caught by seeds 1, 50, 60 and 96.
 test("a FIFO queue with a home delivers every group in order under faults", async () => {
   expect(await listViolations([1, 2, 4, 5, 7, 11, 17, 37, 50, 55])).toEqual([]);
 });
 
 test("a FIFO topic delivers every group in order to its durable subscribers under faults", async () => {
-  expect(await listViolations([3, 6, 9, 12, 36])).toEqual([]);
+  expect(await listViolations([3, 6, 9, 12, 36, 60, 96])).toEqual([]);
 });
 
 test.runIf(runsReleaseTests)("a seed repeats its run", async () => {

@@ -311,7 +311,8 @@ describe("a write without a certain result closes the connection", () => {
     const gateway = await table.startGateway();
     const commit = await prepare(gateway, ["in"], ["a"]);
     table.intercept = intercept;
-    await expect(commit()).rejects.toMatchObject(failure("JMSException", "may or may not"));
+    const error = await commit().catch((reason) => reason);
+    expect(error).toMatchObject(failure("JMSException", "may or may not"));
     await gateway.client.closed;
     expect(gateway.counters).toMatchObject({ commitCount: 0, rollbackCount: 0, sentCount: 0 });
     expect(await table.countPending()).toBe(pendingCount);
@@ -332,11 +333,10 @@ describe("a message that an earlier commit consumed", () => {
     const { broker, client } = await consumeOnce(await createTable());
     broker.enqueue(["in", "other"]);
     const consumer = await client.consume("inputs");
-    await soon(() => [broker.queue.has("in"), consumer.received.length]).toEqual([false, 1]);
-    expect([consumer.received[0]?.text, broker.problemCodes]).toEqual([
-      "other",
-      ["INPUT_REPEATED"],
-    ]);
+    const listTexts = () => consumer.received.map(({ text }) => text);
+    await soon(listTexts).toContain("other");
+    await soon(() => !broker.queue.has("in") || listTexts().includes("in")).toBe(true);
+    expect([listTexts(), broker.problemCodes]).toEqual([["other"], ["INPUT_REPEATED"]]);
   });
 
   test("is still delivered from another queue", async () => {
