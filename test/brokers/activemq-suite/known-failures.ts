@@ -49,7 +49,10 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     documentedAs: "Can deliver them in another order",
     symptom: /ComparisonFailure: .*expected:<Msg\[\d\]> but was:<Msg\[\d\]>/,
-    varies: ["ZeroPrefetchConsumerTest#testManyMessageConsumerWithSendNoTransaction"],
+    varies: [
+      "ZeroPrefetchConsumerTest#testManyMessageConsumerWithSendNoTransaction",
+      "ZeroPrefetchConsumerTest#testRecvRecvCommit",
+    ],
   },
   {
     documentedAs: "Can deliver them in another order",
