@@ -1,6 +1,6 @@
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
-import { install } from "@sinonjs/fake-timers";
+import { type Clock, install } from "@sinonjs/fake-timers";
 
 const { setImmediate } = timers;
 const realAbortAfter = AbortSignal.timeout;
@@ -37,6 +37,7 @@ export function startRunningClock(startDueWork: () => number): () => Promise<voi
     now: Date.UTC(2026, 0, 1),
     shouldClearNativeTimers: true,
   });
+  repairRefresh(clock);
   AbortSignal.timeout = abortAfter;
   syncBuiltinESMExports();
   let isRunning = true;
@@ -63,6 +64,26 @@ export function startRunningClock(startDueWork: () => number): () => Promise<voi
     AbortSignal.timeout = realAbortAfter;
     syncBuiltinESMExports();
   };
+}
+
+/**
+ * In `@sinonjs/fake-timers` 15.5.0, `refresh` changes the time of a timer that is still in the
+ * heap. Other timers then fire out of order, and the clock runs backwards. Clearing the timer first
+ * keeps the heap sorted.
+ */
+function repairRefresh(clock: Clock): void {
+  const startTimer = clock.setTimeout;
+  const startRepairedTimer: typeof startTimer = (...args) => {
+    const timer = startTimer(...args) as unknown as NodeJS.Timeout;
+    const { refresh } = timer;
+    timer.refresh = () => {
+      clearTimeout(timer);
+      return refresh.call(timer);
+    };
+    return timer;
+  };
+  // The library keeps its own properties on the function.
+  clock.setTimeout = Object.assign(startRepairedTimer, startTimer);
 }
 
 /** The time stands still while Node reads a file, such as a module, or opens a socket. */
