@@ -1,35 +1,29 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { Duration, Lazy, type Stack } from "aws-cdk-lib";
-import { Template } from "aws-cdk-lib/assertions";
+import { Match, Template } from "aws-cdk-lib/assertions";
 import { type IVpc, SecurityGroup, SubnetType, Vpc } from "aws-cdk-lib/aws-ec2";
-import { ContainerImage } from "aws-cdk-lib/aws-ecs";
+import { Cluster, ContainerImage, type ICluster } from "aws-cdk-lib/aws-ecs";
+import { Grant } from "aws-cdk-lib/aws-iam";
 import { HostedZone } from "aws-cdk-lib/aws-route53";
 import { AwsSolutionsChecks } from "cdk-nag";
 import { describe, expect, test } from "vitest";
 import { createProgram } from "../../cli/program.ts";
-import type { NetworkInput } from "../../core/config/define-network.ts";
 import { errorCodes } from "../../infra/gateway/alarms.ts";
-import { AuditTable, BrokerStack, type GatewayServiceProps } from "../../infra/index.ts";
-import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
+import { AuditTable, BrokerStack } from "../../infra/index.ts";
 import { packageFile } from "../../infra/package-files.ts";
 import { listAnnotations } from "../support/template/annotations.ts";
 import { resolveTemplate } from "../support/template/deployed.ts";
-import { addGatewayStack } from "../support/template/gateway.ts";
+import {
+  addGatewayStack,
+  aNetwork,
+  buildGateway,
+  type Overrides,
+} from "../support/template/gateway.ts";
 import { anApp, usAccount } from "../support/template/networks.ts";
 
-type Overrides = Parameters<typeof addGatewayStack>[2];
-
 const keyArn = `arn:aws:kms:us-east-1:${usAccount}:key/11111111-2222-3333-4444-555555555555`;
-
-function aNetwork(settings: object = {}) {
-  const us = { region: "us-east-1", account: usAccount, ...settings };
-  return parseNetworkOrThrow({ network: "orders", brokers: { us } } as NetworkInput);
-}
-
-function build(overrides: Overrides = {}, settings: object = {}) {
-  return addGatewayStack(anApp(), aNetwork(settings), overrides);
-}
 
 function describeStack(stack: Stack) {
   const template = resolveTemplate(stack);
@@ -41,10 +35,10 @@ function describeStack(stack: Stack) {
 }
 
 const synthesise = (overrides?: Overrides, settings?: object) =>
-  describeStack(build(overrides, settings).stack);
+  describeStack(buildGateway(overrides, settings).stack);
 
 describe("by default", () => {
-  const { stack, gateway } = build();
+  const { stack, gateway } = buildGateway();
   const { template, list, container, download, policy } = describeStack(stack);
 
   test("serves Amazon MQ's ports with TLS, from an internal load balancer", () => {
@@ -83,9 +77,11 @@ describe("by default", () => {
     expect(groups).toHaveLength(3);
     for (const group of groups) {
       expect(group).toMatchObject({ HealthCheckPath: "/metrics", HealthCheckPort: "9464" });
+      expect(group).toMatchObject({ Protocol: "TCP", HealthCheckProtocol: "HTTP" });
       expect(group.TargetGroupAttributes).toEqual(
         expect.arrayContaining([
           { Key: "deregistration_delay.connection_termination.enabled", Value: "false" },
+          { Key: "deregistration_delay.timeout_seconds", Value: "120" },
           { Key: "preserve_client_ip.enabled", Value: "true" },
         ]),
       );
@@ -96,6 +92,28 @@ describe("by default", () => {
     ]);
   });
 
+  test("listens on each target's port without TLS, which ends at the load balancer", () => {
+    expect(list("ElasticLoadBalancingV2::TargetGroup")).toMatchObject(
+      [61617, 5671, 61614].map((Port) => ({ Port })),
+    );
+    expect(container.Command).toEqual(
+      expect.arrayContaining([
+        "--openwire-port=61617",
+        "--listen=0.0.0.0:5671",
+        "--stomp-port=61614",
+        "--allow-plaintext",
+      ]),
+    );
+  });
+
+  test("gives a task time to start, and raises no alarm while the first tasks start", () => {
+    expect(list("ECS::Service")).toMatchObject([{ HealthCheckGracePeriodSeconds: 120 }]);
+    Template.fromStack(stack).hasResource("AWS::CloudWatch::Alarm", {
+      Properties: { MetricName: "HealthyHostCount" },
+      DependsOn: Match.arrayWith([Match.stringLikeRegexp("^GatewayService")]),
+    });
+  });
+
   test("runs as a user on a read-only root, after the download, with logins from the secret", () => {
     expect(container).toMatchObject({
       User: "1000:1000",
@@ -103,7 +121,6 @@ describe("by default", () => {
       DependsOn: [{ ContainerName: download.Name, Condition: "SUCCESS" }],
       Secrets: [{ Name: "SPANMQ_GATEWAY_USERS", ValueFrom: expect.stringContaining("secret:mq") }],
     });
-    expect(container.Command).toContain("--listen=0.0.0.0:5671");
     expect(download.Essential).toBe(false);
   });
 
@@ -201,7 +218,7 @@ describe("by default", () => {
 });
 
 test("admits an allowed application on the OpenWire port, and names the load balancer in DNS", () => {
-  const { stack, gateway } = build((scope) => ({
+  const { stack, gateway } = buildGateway((scope) => ({
     hostedZone: HostedZone.fromHostedZoneAttributes(scope, "Zone", {
       hostedZoneId: "Z1",
       zoneName: "example.com",
@@ -246,6 +263,38 @@ test("passes options that the command accepts, and grants what they imply", () =
   expect(policy).not.toMatch(/q-audit\.fifo|sns:Publish/);
 });
 
+test("runs in the given cluster and subnets, with the given size and download image", () => {
+  const { list, download } = synthesise((stack) => {
+    const vpc = new Vpc(stack, "Own") as IVpc;
+    return {
+      vpc,
+      cluster: new Cluster(stack, "Shared", { vpc }) as ICluster,
+      vpcSubnets: { subnets: vpc.privateSubnets.slice(1, 2) },
+      awsCliImage: ContainerImage.fromRegistry("example/aws"),
+      desiredCount: 3,
+      cpu: 1024,
+      memoryLimitMiB: 4096,
+    };
+  });
+  const Subnets = [expect.stringContaining("PrivateSubnet2")];
+  expect(list("ECS::Service")).toMatchObject([
+    {
+      Cluster: expect.stringContaining("Shared"),
+      DesiredCount: 3,
+      NetworkConfiguration: { AwsvpcConfiguration: { Subnets } },
+    },
+  ]);
+  expect(list("ElasticLoadBalancingV2::LoadBalancer")).toMatchObject([{ Subnets }]);
+  expect(list("ECS::TaskDefinition")).toMatchObject([{ Cpu: "1024", Memory: "4096" }]);
+  expect(download.Image).toBe("example/aws");
+});
+
+test("adds a grant for the construct to its tasks' role", () => {
+  const { stack, gateway } = buildGateway();
+  Grant.addToPrincipal({ grantee: gateway, actions: ["xray:GetGroups"], resourceArns: ["*"] });
+  expect(describeStack(stack).policy).toContain("xray:GetGroups");
+});
+
 test("has no table without atomic commits", () => {
   const { list, container } = synthesise({ atomicCommits: false });
   expect(list("DynamoDB::Table")).toEqual([]);
@@ -261,14 +310,6 @@ test("shares another gateway's table", () => {
   expect(policy).toContain("table/shared/index/pending");
 });
 
-test("warns that atomic commits need the audit", () => {
-  const settings = { destinationPolicies: [{ destination: "queue://logs", enableAudit: false }] };
-  expect(listAnnotations(build({}, settings).stack, "warning")).toEqual([
-    expect.stringContaining("rolls back atomic commits that send to queue://logs"),
-  ]);
-  expect(listAnnotations(build({ atomicCommits: false }, settings).stack, "warning")).toEqual([]);
-});
-
 test("applies the broker's deployment settings", () => {
   const deployment = {
     alarmTopic: "pager",
@@ -277,7 +318,7 @@ test("applies the broker's deployment settings", () => {
     logRetentionDays: 7,
     tags: { team: "shop" },
   };
-  const { stack } = build({}, { deployment });
+  const { stack } = buildGateway({}, { deployment });
   const { list } = describeStack(stack);
   const topic = [`arn:aws:sns:us-east-1:${usAccount}:pager`];
   expect(list("CloudWatch::Alarm")).toMatchObject(
@@ -294,20 +335,30 @@ test("applies the broker's deployment settings", () => {
 });
 
 test.for([usAccount, undefined])("satisfies cdk-nag in the account %s", (account) => {
-  const { stack } = build(
+  const { stack } = buildGateway(
     {},
     { account, largeMessages: true, deployment: { encryptionKey: keyArn } },
   );
   expect(new AwsSolutionsChecks(stack.node.root).validateScope(stack).violations).toEqual([]);
 });
 
-test("replaces its tasks only for a setting that a running consumer cannot follow", () => {
-  const labelsFor = (policy: object) =>
-    synthesise({}, { destinationPolicies: [{ destination: "queue://orders.>", ...policy }] })
-      .container.DockerLabels;
-  const before = labelsFor({});
-  expect(labelsFor({ replayWhenNoConsumers: true })).toEqual(before);
-  expect(labelsFor({ messageGroups: true })).not.toEqual(before);
+describe("replaces its tasks only for a setting that a running consumer cannot follow", () => {
+  const getLabels = (settings: object) => synthesise({}, settings).container.DockerLabels;
+  const withQueue = (policy: object, queue: object = {}) => ({
+    queues: [{ name: "orders", ...queue }, "bills.fifo"],
+    destinationPolicies: [{ destination: "queue://orders", ...policy }],
+  });
+  const arn = `arn:aws:sqs:us-east-1:${usAccount}:orders`;
+
+  test.for<[string, object, boolean]>([
+    ["replayWhenNoConsumers", withQueue({ replayWhenNoConsumers: true }), false],
+    ["messageGroups", withQueue({ messageGroups: true }), true],
+    ["an exclusive consumer", withQueue({ allConsumersExclusiveByDefault: true }), true],
+    ["a home", withQueue({ destination: "queue://bills.fifo", home: "us" }), true],
+    ["an existing queue", withQueue({}, { arn }), true],
+  ])("%s", ([, settings, replacesTasks]) => {
+    expect(!isDeepStrictEqual(getLabels(settings), getLabels(withQueue({})))).toBe(replacesTasks);
+  });
 });
 
 test("deploys after a broker of the same app", () => {
@@ -319,7 +370,7 @@ test("deploys after a broker of the same app", () => {
 });
 
 test("keeps its route to AWS and its roles' policies for as long as it has tasks", () => {
-  const { stack } = build((scope) => ({ vpc: new Vpc(scope, "Own") as IVpc }));
+  const { stack } = buildGateway((scope) => ({ vpc: new Vpc(scope, "Own") as IVpc }));
   const [service] = Object.values(Template.fromStack(stack).findResources("AWS::ECS::Service"));
   for (const name of ["PrivateSubnet1DefaultRoute", "ExecutionRoleDefault", "TaskRoleDefault"])
     expect(service?.DependsOn).toContainEqual(expect.stringContaining(name));
@@ -343,45 +394,6 @@ test("gives its tasks addresses of their own in public subnets", () => {
   expect(list("ECS::Service")[0]?.NetworkConfiguration.AwsvpcConfiguration.AssignPublicIp).toBe(
     "ENABLED",
   );
-});
-
-test.for<[string, Overrides]>([
-  ["has no domainName", { domainName: undefined as never }],
-  ["can buffer 1536 MiB", { memoryLimitMiB: 1024 }],
-  [
-    "is in isolated subnets",
-    (stack) => ({ vpc: new Vpc(stack, "Own", { natGateways: 0 }) as IVpc }),
-  ],
-])("warns that it %s", ([text, overrides]) => {
-  expect(listAnnotations(build(overrides).stack, "warning")).toContainEqual(
-    expect.stringContaining(text),
-  );
-});
-
-test.for<[object, string]>([
-  [{ users: undefined }, "needs `users`"],
-  [{ users: [{ username: "shop", password: "secret" }] }, "needs `users`"],
-  [{ certificate: undefined }, "needs `certificate`"],
-  [{ broker: "us" }, "needs `broker`"],
-  [{ destinations: [] }, "needs its clients' `destinations`"],
-  [{ topics: "prices" }, "needs a list as `topics`"],
-  [{ fifo: ["orders.fifo"] }, "give the name that applications use"],
-  [{ limits: { links: 1 } }, "limits has no links"],
-  [{ limits: { maxFrameBytes: 100 } }, "use a whole number from 512"],
-  [{ drainTimeout: Duration.minutes(2) }, "at most 100 seconds"],
-  [{ transactionTable: {}, atomicCommits: false }, "`atomicCommits` cannot be false"],
-  [{ desiredCount: 0 }, "at least 1"],
-  [{ hostedZone: {}, domainName: undefined }, "needs `domainName`"],
-])("refuses bad props, case %#", ([overrides, problem]) => {
-  expect(() => build(overrides as Partial<GatewayServiceProps>)).toThrow(problem);
-});
-
-test("refuses a stack in another region than its broker", () => {
-  const broker = new BrokerStack(anApp(), "Eu", {
-    network: aNetwork({ region: "eu-west-1" }),
-    broker: "us",
-  });
-  expect(() => build({ broker })).toThrow("must be in the account and region of broker us");
 });
 
 test("spanmq/cdk does not load ECS or load balancers until an app uses them", () => {

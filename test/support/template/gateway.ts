@@ -2,12 +2,28 @@ import { type App, Stack } from "aws-cdk-lib";
 import { Certificate } from "aws-cdk-lib/aws-certificatemanager";
 import { Vpc } from "aws-cdk-lib/aws-ec2";
 import { Secret } from "aws-cdk-lib/aws-secretsmanager";
+import type { NetworkInput } from "../../../core/config/define-network.ts";
 import type { Network } from "../../../core/config/network.ts";
 import { Broker, GatewayService, type GatewayServiceProps } from "../../../infra/index.ts";
+import { parseNetworkOrThrow } from "../../../infra/network/read-network.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { resolveTemplate } from "./deployed.ts";
+import { anApp, usAccount } from "./networks.ts";
 
-type Overrides = Partial<GatewayServiceProps> | ((stack: Stack) => Partial<GatewayServiceProps>);
+export type Overrides =
+  | Partial<GatewayServiceProps>
+  | ((stack: Stack) => Partial<GatewayServiceProps>);
+
+/** Returns a network whose only broker, `us`, has these settings. */
+export function aNetwork(settings: object = {}) {
+  const us = { region: "us-east-1", account: usAccount, ...settings };
+  return parseNetworkOrThrow({ network: "orders", brokers: { us } } as NetworkInput);
+}
+
+/** Creates an app with a gateway for `aNetwork(settings)`. */
+export function buildGateway(overrides: Overrides = {}, settings: object = {}) {
+  return addGatewayStack(anApp(), aNetwork(settings), overrides);
+}
 
 /** Adds a stack with a gateway for the network's first broker, and imports what the gateway needs. */
 export function addGatewayStack(app: App, network: Network, overrides: Overrides = {}) {

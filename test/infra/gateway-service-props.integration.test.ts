@@ -1,0 +1,83 @@
+import { Duration } from "aws-cdk-lib";
+import { type IVpc, Vpc } from "aws-cdk-lib/aws-ec2";
+import { expect, test } from "vitest";
+import { BrokerStack, type GatewayServiceProps } from "../../infra/index.ts";
+import { listAnnotations } from "../support/template/annotations.ts";
+import { aNetwork, buildGateway, type Overrides } from "../support/template/gateway.ts";
+import { anApp, usAccount } from "../support/template/networks.ts";
+
+const europeanCertificate = `arn:aws:acm:eu-west-1:${usAccount}:certificate/1`;
+
+test("warns that atomic commits need the audit", () => {
+  const settings = { destinationPolicies: [{ destination: "queue://logs", enableAudit: false }] };
+  expect(listAnnotations(buildGateway({}, settings).stack, "warning")).toEqual([
+    expect.stringContaining("rolls back atomic commits that send to queue://logs"),
+  ]);
+  expect(
+    listAnnotations(buildGateway({ atomicCommits: false }, settings).stack, "warning"),
+  ).toEqual([]);
+});
+
+test.for<[string, Overrides]>([
+  ["has no domainName", { domainName: undefined as never }],
+  ["can buffer 1536 MiB", { memoryLimitMiB: 1024 }],
+  [
+    "is in isolated subnets",
+    (stack) => ({ vpc: new Vpc(stack, "Own", { natGateways: 0 }) as IVpc }),
+  ],
+])("warns that it %s", ([text, overrides]) => {
+  expect(listAnnotations(buildGateway(overrides).stack, "warning")).toContainEqual(
+    expect.stringContaining(text),
+  );
+});
+
+test("reports a prop that it does not know", () => {
+  const { stack } = buildGateway({ desiredCont: 3 } as Overrides);
+  expect(listAnnotations(stack, "info")).toContainEqual(
+    expect.stringContaining("desiredCont is ignored, because the props are broker, vpc"),
+  );
+});
+
+test("warns about a topic that its broker can neither find nor create", () => {
+  const settings = { topics: ["prices", "rates.fifo"] };
+  const props = { topics: ["prices", "rates", "news", "old.>"], fifo: ["topic://rates"] };
+  expect(listAnnotations(buildGateway(props, settings).stack, "warning")).toEqual([
+    expect.stringContaining("has topic://news in `topics`"),
+  ]);
+});
+
+test.for<[object, string]>([
+  [{ vpc: undefined }, "needs `vpc`"],
+  [{ certificate: { certificateArn: europeanCertificate } }, "in us-east-1, not in eu-west-1"],
+  [{ topics: ["queue://orders"] }, "needs topics in `topics`, not queue://orders"],
+  [{ topics: ["ActiveMQ.Advisory.Queue"] }, "neither temporary nor advisory"],
+  [{ failover: "false" }, "needs true or false as `failover`"],
+  [{ drainTimeout: 20 }, "needs a Duration as `drainTimeout`"],
+  [{ drainTimeout: Duration.seconds(0) }, "at least 1 millisecond"],
+  [{ transactionTable: "commits" }, "needs an AuditTable as `transactionTable`"],
+  [{ domainName: "ssl://mq.example.com" }, "needs a host name as `domainName`"],
+  [{ hostedZone: { zoneName: "ample.com" } }, "outside its `hostedZone` ample.com"],
+  [{ users: undefined }, "needs `users`"],
+  [{ users: [{ username: "shop", password: "secret" }] }, "needs `users`"],
+  [{ certificate: undefined }, "needs `certificate`"],
+  [{ broker: "us" }, "needs `broker`"],
+  [{ destinations: [] }, "needs its clients' `destinations`"],
+  [{ topics: "prices" }, "needs a list as `topics`"],
+  [{ fifo: ["orders.fifo"] }, "give the name that applications use"],
+  [{ limits: { links: 1 } }, "limits has no links"],
+  [{ limits: { maxFrameBytes: 100 } }, "use a whole number from 512"],
+  [{ drainTimeout: Duration.minutes(2) }, "at most 100 seconds"],
+  [{ transactionTable: {}, atomicCommits: false }, "`atomicCommits` cannot be false"],
+  [{ desiredCount: 0 }, "at least 1"],
+  [{ hostedZone: {}, domainName: undefined }, "needs `domainName`"],
+])("refuses bad props, case %#", ([overrides, problem]) => {
+  expect(() => buildGateway(overrides as Partial<GatewayServiceProps>)).toThrow(problem);
+});
+
+test("refuses a stack in another region than its broker", () => {
+  const broker = new BrokerStack(anApp(), "Eu", {
+    network: aNetwork({ region: "eu-west-1" }),
+    broker: "us",
+  });
+  expect(() => buildGateway({ broker })).toThrow("must be in the account and region of broker us");
+});
