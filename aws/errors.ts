@@ -55,7 +55,7 @@ export function isNotFoundError(thrown: unknown): boolean {
 /** Whether an IAM policy denied the call, or a call that caused this error. */
 export function isAccessDenied(thrown: unknown): boolean {
   const { name = "", cause } = (thrown ?? {}) as SdkError;
-  // SNS has its own name for it.
+  // SNS calls a denial `AuthorizationError`.
   const isDenial = name.startsWith("AccessDenied") || name.startsWith("AuthorizationError");
   return isDenial || (cause !== undefined && isAccessDenied(cause));
 }

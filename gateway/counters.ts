@@ -18,7 +18,7 @@ export interface GatewayCounters {
   rollbackCount: number;
   /** Commits that were written to `transactionTable`. Always set by the gateway. */
   storedCommitCount?: number;
-  /** Messages that were deleted because an earlier commit had consumed them. Always set. */
+  /** Messages deleted because an earlier commit had consumed them. Always set by the gateway. */
   repeatedInputCount?: number;
 }
 

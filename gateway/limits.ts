@@ -14,11 +14,12 @@ export interface GatewayLimits {
   readonly maxNestingDepth: number;
   /** Messages sent in one transaction. @default 10000 */
   readonly maxTransactionMessages: number;
-  /** The memory of the sends in one connection's open transactions. @default 67108864 */
+  /** The memory limit for the sends in one connection's open transactions. @default 67108864 */
   readonly maxTransactionBytes: number;
   /**
-   * The memory of all connections. It applies separately to unread input, incomplete messages, sends
-   * that wait for AWS, open transactions, subscribers' buffers and unacknowledged deliveries.
+   * The memory limit for all connections together. It applies separately to unread input,
+   * incomplete messages, sends that wait for AWS, open transactions, subscribers' buffers and
+   * unacknowledged deliveries.
    * @default 268435456
    */
   readonly maxBufferedBytes: number;
@@ -44,7 +45,7 @@ export const defaultLimits: GatewayLimits = {
 
 /** Node's timers and the frames that announce limits hold 32 bits. */
 export const maxLimit = 2 ** 31 - 1;
-/** Below these values, ordinary clients cannot connect. Above 256 levels, the stack could overflow. */
+/** Below the minimums, ordinary clients cannot connect. Deeper nesting could overflow the stack. */
 const limitRanges: Partial<Record<string, readonly [number, number]>> = {
   maxFrameBytes: [512, maxLimit],
   maxNestingDepth: [8, 256],

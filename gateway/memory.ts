@@ -3,12 +3,12 @@ import type { Message } from "../core/message/message.ts";
 
 /** The objects that represent and track one message, whatever its content. */
 const messageOverheadBytes = 1_024;
-/** The same for each property or header. */
+/** The objects that represent one property or header. */
 const valueOverheadBytes = 48;
 /** The promises and requests of a send that is in progress. */
 const callOverheadBytes = 6 * 1_024;
 
-/** Estimates the memory of a received message. Every limit counts this, and not its encoded size. */
+/** Estimates a received message's memory in bytes. The limits count this, not its encoded size. */
 export function estimateMessageMemory(message: Message): number {
   const { body, properties, native, correlationId, replyTo, type, groupId, amqpDetails } = message;
   const content = body.type === "text" ? body.text : body.bytes;

@@ -36,8 +36,9 @@ export interface GatewayOptions extends BrokerOptions {
    */
   readonly id?: string | undefined;
   /**
-   * Makes commits atomic, even if the gateway dies. It names an `AuditTable` in the broker's region,
-   * which all gateways of the broker must share. A commit can then consume at most 99 messages.
+   * Makes commits atomic, even if the gateway dies. It names an `AuditTable` in the broker's
+   * region, which all gateways of the broker must share. A commit can then consume at most 99
+   * messages.
    * @default a crash during a commit can repeat its sends, or leave only some of them sent
    */
   readonly transactionTable?: string | undefined;
@@ -49,8 +50,8 @@ export interface GatewayOptions extends BrokerOptions {
    */
   readonly failover?: boolean | undefined;
   /**
-   * Answers a commit once its outputs are sent, and deletes its inputs in batches afterwards. A crash
-   * of the gateway can then redeliver committed messages. @default false
+   * Answers a commit once its outputs are sent, and deletes its inputs in batches afterwards. A
+   * crash of the gateway can then redeliver committed messages. @default false
    */
   readonly deferDeletes?: boolean | undefined;
   /** How often `failover` and `healthPort` check the broker. @default 30000 */

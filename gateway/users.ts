@@ -47,7 +47,10 @@ export const usersSchema = z
   .min(1, usersRule)
   .max(100, usersRule);
 
-/** Describes each `peer` that `usersSchema` drops. It quotes no value, which could be a secret. */
+/**
+ * Returns a warning for each `peer` that is not a boolean, which `usersSchema` ignores. The warning
+ * does not quote the value, which could be a secret.
+ */
 export function listIgnoredPeerKeys(logins: readonly unknown[]): string[] {
   return logins.flatMap((login, index) => {
     const { peer = false } = login as { readonly peer?: unknown };

@@ -1,5 +1,6 @@
 /**
- * CDK constructs for brokers, bridges and gateways. Start with {@link loadNetwork} and {@link buildNetwork}.
+ * CDK constructs for brokers, bridges and gateways. Start with {@link loadNetwork} and
+ * {@link buildNetwork}.
  *
  * @module spanmq/cdk
  */

@@ -5,7 +5,10 @@ import type { Runtime } from "./runtime.ts";
 /** Applies to the gateway of every broker in a local network. */
 export interface LocalGatewayOptions
   extends Pick<GatewayOptions, "deferDeletes" | "failover" | "fifo" | "limits" | "onProblem"> {
-  /** Makes commits atomic. The network creates the table, unless it is `onceTable`. @default none */
+  /**
+   * Makes commits atomic. The network creates the table, unless it is `onceTable`.
+   * @default none
+   */
   readonly transactionTable?: string | undefined;
   /** The first broker's AMQP port. The other brokers take the next ports. @default free ports */
   readonly port?: number | undefined;

@@ -1,4 +1,6 @@
-/** Bundles the Lambda handlers and the gateway, prints their sizes, and fails if one is too large. */
+/**
+ * Bundles the Lambda handlers and the gateway, prints their sizes, and fails if one is too large.
+ */
 import { parseArgs } from "node:util";
 import { type Bundle, bundleLimitsKb, measureBundles } from "./bundles.ts";
 import { buildGateway, gatewayLimitKb } from "./package/gateway.ts";

@@ -8,7 +8,9 @@ const keyGrant = `kms:Decrypt and kms:GenerateDataKey* to ${service}`;
 interface AlarmAccess {
   /** Why no alarm can reach the topic, and what to do. */
   readonly obstacle?: string;
-  /** What could not be checked. It fails nothing, because such a topic usually works. */
+  /**
+   * What could not be checked. A doubt does not fail the check, because such a topic usually works.
+   */
   readonly doubts: readonly string[];
 }
 

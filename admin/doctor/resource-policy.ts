@@ -30,11 +30,11 @@ interface ServiceRequest extends Operation {
 }
 
 interface Caller {
-  /** The ways in which a statement's `Principal` can name it, apart from `*`. */
+  /** The ways in which a statement's `Principal` can name the caller, apart from `*`. */
   readonly names: readonly (string | undefined)[];
   /** The known values of condition keys, by their names in lower case. */
   readonly context: Readonly<Record<string, string | undefined>>;
-  /** Whether its own policy is enough, so that the resource's policy need not allow it. */
+  /** Whether the caller's own policy is enough, so that the resource's policy need not allow it. */
   readonly isAllowedByOwnPolicy: boolean;
 }
 

@@ -3,7 +3,7 @@ import type { BrokerHistory } from "../types/history.ts";
 
 /** The message that an operator asks about. */
 export interface Subject {
-  /** As the operator gave it. */
+  /** The id as the operator gave it. */
   readonly shownId: string;
   /** The id that the broker's tables would have for the message. */
   readonly id: string;

@@ -65,7 +65,10 @@ export async function readMessageHistory(
   };
 }
 
-/** Only for a `failover:` producer does the stored id follow from the id that the producer chose. */
+/**
+ * Derives the stored id from a producer's JMSMessageID. That works only for a `failover:` producer,
+ * whose JMSMessageID determines the deduplication id.
+ */
 function toStoredId(id: string, destination: Destination): string {
   return isJmsProducerId(id) ? deriveMessageId(destination, toResendId(id), sha256) : id;
 }

@@ -1,6 +1,7 @@
-// An application behind the gateway logs a JMSMessageID, which need not be the id that SpanMQ stores.
+// An application behind the gateway logs a JMSMessageID, which need not be the id that SpanMQ
+// stores.
 
-/** How .NET and C++ clients, and then Java clients, show an id that no JMS producer chose. */
+/** How consumers show an id that no JMS producer chose: first .NET and C++, and then Java. */
 const wrappers = [/^ID:SpanMQ:(.*):\d+:\d+:1$/s, /^ID:AMQP_NO_PREFIX:(.*)$/s];
 
 /** The gateway stores a typed AMQP id as JMS shows it. Other AMQP clients show only the value. */

@@ -45,7 +45,7 @@ export async function resumeQueue(
   return result;
 }
 
-/** The row comes first, so that clients stop even if Lambda fails. */
+/** Stores the pause before it disables event sources, so that clients stop even if Lambda fails. */
 async function pauseAt(
   broker: AdminBroker,
   key: string,
@@ -65,7 +65,9 @@ async function pauseAt(
   return pauses.map((pause) => ({ ...pause, warnings: [...warnings, ...pause.warnings] }));
 }
 
-/** A handover waits only ten minutes for the messages that a pause holds. */
+/**
+ * Warns of a FIFO queue without a home. Its handover waits only ten minutes for paused messages.
+ */
 function checkOrder({ config }: AdminBroker, key: string): PauseWarning[] {
   const queue = toDestination(key);
   if (!isFifo(queue) || findHomedQueue(config, queue)) return [];
@@ -93,7 +95,7 @@ async function disableSources(
   }
 }
 
-/** A running pause keeps its start and its mappings. */
+/** Creates or extends a pause. An existing pause keeps its start time and its mappings. */
 async function storePause(
   { stateStore }: AdminBroker,
   key: string,
@@ -128,7 +130,10 @@ async function resumeAt(broker: AdminBroker, key: string): Promise<QueuePause[]>
   return [{ broker: broker.config.broker, destination: key, ...stored.value, warnings: [] }];
 }
 
-/** A promotion or a deployment can move a queue's home, so its pause is stored at every broker. */
+/**
+ * Applies the change at the selected brokers. A queue with a home selects all of them, because a
+ * promotion or a deployment can move the home.
+ */
 async function changeBrokers(
   network: AdminNetwork,
   { broker: only }: ResumeRequest,
@@ -141,7 +146,7 @@ async function changeBrokers(
   return readBrokers(patient, hasHome ? {} : { broker: only }, change);
 }
 
-/** A mistyped name must not look like a success. */
+/** Throws for an unknown queue, so that a mistyped name does not look like a success. */
 async function requireQueue(
   network: AdminNetwork,
   { broker: only }: ResumeRequest,

@@ -11,7 +11,7 @@ export interface EventSource {
   readonly queueArn: string;
   /** As Lambda reports it, such as `Enabled` or `Disabling`. */
   readonly state: string;
-  /** Only a consumer's mapping belongs to a pause. A bridge switches its own. */
+  /** A pause disables only a consumer's mapping. A bridge enables and disables its own. */
   readonly owner: "consumer" | "bridge" | "broker";
 }
 
@@ -21,7 +21,10 @@ const settleIntervalMs = 2_000;
 
 const bridgeFunctionName = /^spanmq-[^-]+-[^-]+-bridge-/;
 const brokerFunctionName = /^spanmq-[^-]+-[^-]+-(dispatch|control|standby)$/;
-/** A `JmsBridge` construct has a generated name. Its function also polls a queue with this id. */
+/**
+ * A `JmsBridge` construct's function has a generated name. It is recognised by its retry queue,
+ * whose generated name contains this text.
+ */
 const bridgeRetryQueueId = "BridgeOrders";
 
 /** Lists the mappings in the broker's account and region. */
@@ -49,8 +52,8 @@ export function selectForQueue(
 }
 
 /**
- * Lists the mappings of a queue's consumers, once none is changing or the wait has timed out. Lambda
- * rejects an update during another one, and does not say whether such a mapping is enabled.
+ * Lists the mappings of a queue's consumers, once none is changing or the wait has timed out. While
+ * a mapping changes, Lambda rejects further updates, and may not say whether it is enabled.
  */
 export function listSettledSources(broker: AdminBroker, key: string): Promise<EventSource[]> {
   async function check(elapsedMs: number): Promise<EventSource[] | false> {

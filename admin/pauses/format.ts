@@ -8,7 +8,7 @@ interface PauseSummary {
   readonly message: string;
 }
 
-/** Describes a queue's pauses that have the same reason together, with the age of the oldest. */
+/** Returns one summary for each queue and reason, with the age of the oldest such pause. */
 export function summarizePauses(pauses: readonly QueuePause[], now: number): PauseSummary[] {
   const groups = groupBy(pauses, ({ destination, reason }) => `${destination}\n${reason}`);
   return [...groups.values()].map((group) => {

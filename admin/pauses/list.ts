@@ -60,7 +60,7 @@ export function listMixedQueues(
   });
 }
 
-/** Names the consumers without a connection that still receive. */
+/** Warns of the Lambda functions, bridges and plain SQS consumers that still receive. */
 function checkPollers(
   { broker, jmsBridges = [], consumers }: BrokerConfig,
   key: string,

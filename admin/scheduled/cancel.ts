@@ -81,7 +81,9 @@ export async function cancelScheduled(
   };
 }
 
-/** A marker for a producer's own id would cancel nothing. */
+/**
+ * Unwraps an id from a log. Throws for a producer's own JMSMessageID, which would cancel nothing.
+ */
 function toStoredId(shown: string): string {
   const id = typeof shown === "string" ? unwrapId(shown) : shown;
   checkMessageId(id);

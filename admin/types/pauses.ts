@@ -19,7 +19,7 @@ export interface QueuePause {
   readonly reason?: string;
   /** When the pause began, in milliseconds since the epoch. */
   readonly pausedAt: number;
-  /** The Lambda event source mappings that the pause has taken over, and that a resume enables. */
+  /** The Lambda event source mappings that the pause disables, and that a resume enables. */
   readonly eventSources: readonly { readonly uuid: string; readonly functionName: string }[];
   readonly warnings: readonly PauseWarning[];
 }

@@ -61,7 +61,8 @@ export interface NetworkStatus {
   readonly problems: readonly Problem[];
   /**
    * Warnings that need no action at once, such as a backlog that delays routing, one slow
-   * handler, or an incomplete check. They do not fail `spanmq status --strict`. Absent if there are none.
+   * handler, or an incomplete check. They do not fail `spanmq status --strict`. Absent if there are
+   * none.
    */
   readonly notices?: readonly Problem[];
   readonly brokers: readonly BrokerStatus[];

@@ -92,7 +92,8 @@ export function toRowKey(kind: RecordKind | "counter", scope: string, id: string
 export function toPartitionKey(kind: RecordKind | "counter", scope: string): string {
   // Every role that may read the broker record may then read its summary, whenever it was deployed.
   if (kind === "summary") return toPartitionKey("broker", scope);
-  // The grants of every release let clients read `broker#*`. Operators may write only this partition.
+  // The grants of every release let clients read `broker#*`. Operators may write only this
+  // partition.
   if (kind === "pause") return toPartitionKey("broker", "pause");
   return `${kind === "drain" ? "pass" : kind}#${scope}`;
 }

@@ -136,7 +136,7 @@ async function callWithEntryRetries(
     Failed.some(({ Id, SenderFault }) => Id === id && !SenderFault),
   );
   if (retriesLeft === 0 || retryable.length === 0) return { Successful, Failed };
-  // An error would apply to the whole batch, although the first call has accepted part of it.
+  // A thrown error would fail the whole batch, although the first call has accepted part of it.
   const retried = await callWithEntryRetries(call, retryable, retriesLeft - 1).catch(
     (error: Error): BatchResponse => ({
       Failed: retryable.map(({ id }) => ({
@@ -182,8 +182,8 @@ async function sendBatch(
     return entries.map(({ id }) => getEntryResult(response, id));
   } catch (error) {
     const result = classifySendError(error);
-    // One invalid message can fail the whole call, and so can a topic's lower size limit. A rejected
-    // call stored nothing, and has one message per FIFO group, so splitting it is safe.
+    // One invalid message can fail the whole call, and so can a topic's lower size limit. A
+    // rejected call stored nothing, and has one message per FIFO group, so splitting it is safe.
     const maySplit = result.status === "rejected" && ["too-large", "other"].includes(result.cause);
     if (maySplit && batch.length > 1) return sendOneByOne(batch, call);
     return batch.map(() => result);

@@ -116,7 +116,9 @@ async function runRound(
   return 1_000 * (await application.request<number>(round));
 }
 
-/** The emulators route too slowly to fill a queue, so the rounds consume copies of these messages. */
+/**
+ * The emulators route too slowly to fill a queue, so the rounds consume copies of these messages.
+ */
 function captureMessages(setup: Setup, row: Row): Promise<FillQueue> {
   return captureBacklog(setup.broker, row.queue, (messages) =>
     runRound(setup, toFilling(row), setup.ports.plain, messages),

@@ -7,7 +7,7 @@ export interface Row {
   readonly queue: "orders" | "orders.fifo" | "quotes" | "direct";
   /** The messages of one round, which takes the gateway about a second. */
   readonly messages: { readonly gateway: number; readonly activemq: number };
-  /** The time per message that the sequential AWS calls need. */
+  /** The lower bound of the time per message, from the AWS calls that must run in sequence. */
   readonly limitMs: number;
   readonly sessions?: number;
   /** Makes the sessions transacted. */
@@ -19,7 +19,9 @@ export interface Row {
 const { sqs, dynamodb } = assumptions.callMs;
 /** The client library has up to 32 calls in flight for one queue. */
 const pipelinedMs = sqs / (32 * batch);
-/** Dispatch sends a group's messages singly. It receives, claims, settles and deletes ten at once. */
+/**
+ * Dispatch sends a group's messages singly. It receives, claims, settles and deletes ten at once.
+ */
 const fifoDispatchMs = sqs + (sqs + 2 * dynamodb) / batch;
 
 const slow = { gateway: 60, activemq: 500 };
@@ -32,7 +34,10 @@ const commit = { ...consume, commitEvery: 1 } as const;
 const fifoRuns = { queue: "orders.fifo", messages: medium, limitMs: sqs / batch } as const;
 const request = { action: "request", messages: { gateway: 60, activemq: 200 } } as const;
 
-/** The listeners warm the gateway up for the requests. The send rows come last, and stop routing. */
+/**
+ * Rows run in this order. The listeners warm the gateway up for the requests. The send rows come
+ * last, because they stop the broker's routing.
+ */
 export const rows = {
   "auto-acknowledge": { ...consume, messages: fast, limitMs: pipelinedMs },
   commit,
@@ -50,7 +55,8 @@ export const rows = {
   },
   "fifo-commit": { ...commit, queue: "orders.fifo" },
   "fifo-commit-deferred": { ...commit, ...fifoRuns, defersDeletes: true },
-  // Two messages enter SQS and two leave it, each in half a call. The reply passes in memory.
+  // The request enters and leaves two SQS queues, in half a round trip each. The reply passes in
+  // memory.
   request: { ...request, queue: "quotes", limitMs: 2 * sqs + dynamodb },
   "request-direct": { ...request, queue: "direct", limitMs: sqs },
   "fifo-end-to-end": {

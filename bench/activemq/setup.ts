@@ -12,7 +12,7 @@ import { assumptions } from "../model/assumptions.ts";
 export interface Setup {
   readonly application: JavaProcess;
   readonly activemq: Broker;
-  /** Its clients reach the emulators without a delay. */
+  /** The SpanMQ broker. This handle's SDK clients reach the emulators without the added delay. */
   readonly broker: BrokerHandle;
   readonly gateway: Child<GatewayProcess>;
   /** The OpenWire ports of two gateways in that process, without and with `deferDeletes`. */

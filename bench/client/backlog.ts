@@ -12,7 +12,7 @@ import { receiveTen } from "../throughput/bare-loop.ts";
 
 /** More batches than the client's cache of 100 signatures holds, so that it verifies every one. */
 const capturedBatches = 150;
-/** One FIFO group is routed too slowly for that many. */
+/** Fewer for a FIFO queue, because the broker routes one group slowly. */
 const capturedFifoBatches = 10;
 
 export type FillQueue = (queue: QueueHandle, messages: number) => Promise<void>;

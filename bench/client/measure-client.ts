@@ -41,7 +41,9 @@ interface Setup {
 /** Each function runs one round of a contender. */
 type Rounds = Map<ContenderName, () => Promise<Time>>;
 
-/** Measures the client's sends and consumers beside their peers. See docs/reference/performance.md. */
+/**
+ * Measures the client's sends and consumers beside their peers. See docs/reference/performance.md.
+ */
 export async function measureClient(
   messages: number,
   log: (line: string) => void,

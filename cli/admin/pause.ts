@@ -81,7 +81,7 @@ async function runResume(
   if (request.broker !== undefined) await warnOfOtherPauses(admin, request.destination);
 }
 
-/** Only a home makes a command reach a broker that `--broker` does not name. */
+/** Tells the user when the queue's home made the command reach brokers beyond `--broker`. */
 function noteHome({ destination, broker }: ResumeRequest, result: Listing<QueuePause>): void {
   const reached = [...result.items, ...result.unreachable];
   if (broker !== undefined && reached.some((each) => each.broker !== broker))

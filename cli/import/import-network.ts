@@ -23,7 +23,7 @@ export interface ImportResult {
   readonly warnings: readonly string[];
   /** They serve the clients of the transport connectors. */
   readonly gatewayCommands: readonly string[];
-  /** They connect the old brokers to SpanMQ during a migration. */
+  /** The network connectors that link the old brokers to SpanMQ during a migration. */
   readonly peerConnectors: readonly PeerConnector[];
 }
 
@@ -59,7 +59,7 @@ export function importNetwork(files: readonly InputFile[], options: ImportOption
     throw new CliError(describeEmptyImport(draft, roots));
   checkPeerFlags(draft);
   const gatewayCommands = draft.brokers.flatMap((broker) => suggestGateways(draft, broker));
-  // The old brokers keep the connectors that validation leaves out.
+  // This precedes validation, because the old brokers keep the connectors that it removes.
   const peerConnectors = suggestPeerConnectors(draft);
   const regionWarnings = assignRegions(draft);
   const network = buildNetworkFile(draft);

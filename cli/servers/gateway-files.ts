@@ -25,7 +25,7 @@ export async function loadUsers(
   return text === undefined ? undefined : parseUsers(usersVariable, Buffer.from(text), warn);
 }
 
-/** Reads each part from its file, or else from its variable. */
+/** Reads the certificate and the key, each from its file or else from its environment variable. */
 export async function loadTls(
   certPath: string | undefined,
   keyPath: string | undefined,

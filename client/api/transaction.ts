@@ -118,7 +118,9 @@ export interface Transaction {
   publish(topic: string, body: MessageBody, options?: Omit<SendOptions, "signal">): void;
 }
 
-/** A `Transaction` that also takes definitions and a refusal. Superseded by `TransactionContext`. */
+/**
+ * A `Transaction` that also takes definitions and a refusal. Superseded by `TransactionContext`.
+ */
 export interface TransactionBuilder extends Transaction {
   /**
    * Adds a message for a queue. Its delay and `timeToLive` count from this call. If a

@@ -2,7 +2,7 @@ import type { BrokerFeature } from "../../core/broker/features.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import type { BrokerWatch } from "../watch/broker-watch.ts";
 
-/** A refusal starts a read at half this age, so that a retry soon notices an upgrade. */
+/** A refusal refreshes the broker record with this maximum age, so a retry soon sees an upgrade. */
 const maxRefusalAgeMs = 20_000;
 
 /**

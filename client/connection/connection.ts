@@ -45,7 +45,7 @@ export interface ConnectionParts {
   readonly temporaries: TemporaryDestinations;
   /** Describes what the consumers of queues with a home are still waiting for. */
   listHomeBlockers(): string[];
-  /** Call it while waiting for the broker, which may have lost the last announcement. */
+  /** Call it while waiting for the broker, which may have lost the last list of consumers. */
   repeatAnnouncement(): void;
   /** Like `send` and `publish`, but it leaves the standby's copy to the caller. */
   submit(
@@ -151,7 +151,7 @@ export function createConnectionParts(
     return addChecked(destination, handler, options, shared);
   }
 
-  /** Checks the name last, because adding a consumer brings the configuration up to date. */
+  /** Checks the name for typos last, because adding a consumer refreshes the configuration. */
   function addChecked(...request: Parameters<ConsumerRegistry["add"]>): Promise<Consumer> {
     return consumers.add(...request).finally(() => checkTypos(request[0]));
   }

@@ -16,7 +16,7 @@ import { FailureTracker } from "./failures.ts";
 
 /** A consumer that closes faster than this needs only its last announcement. */
 const slowCloseMs = 250;
-/** A caller that waits a minute for the broker therefore has four attempts. */
+/** The interval between repeats. A caller that waits a minute for the broker gets four attempts. */
 const repeatMs = 15_000;
 
 export interface AnnouncedConsumer {
@@ -36,7 +36,9 @@ export class Announcer {
   /** The sequence number of the last announcement that SQS accepted. */
   lastSent = 0;
   hasInbox = false;
-  /** A caller that polls by itself sends no receipts, and ignores pauses. */
+  /**
+   * Whether a caller polls a queue itself. Such a consumer sends no receipts, and ignores pauses.
+   */
   hasExternal = false;
   isClosed = false;
   readonly #context: ConnectionContext;
@@ -88,11 +90,12 @@ export class Announcer {
    * Sends the last announcement again, at most every 15 seconds. Call it while waiting for the
    * broker: if control crashes, SQS hides the announcement for longer than any caller waits.
    *
-   * The copy keeps its sequence number. A new number would keep a wait ahead of a slow broker.
+   * The repeat keeps its sequence number. Callers wait for the latest number, and a slow broker
+   * might never catch up with new ones.
    */
   repeatIfOverdue(): void {
     if (!this.#last || this.isClosed || Date.now() - this.#last.sentAt < repeatMs) return;
-    // The caller's timeout reports a failure that lasts.
+    // If the sends keep failing, the caller's timeout reports it.
     this.#send(this.#last.state).catch(() => {});
   }
 

@@ -8,11 +8,15 @@ import { proveGrants } from "../broker/grants.ts";
 import type { SpanMqError } from "../errors/errors.ts";
 import type { AnnouncedConsumer, Announcer } from "./announcer.ts";
 
-/** A broker refuses a new consumer that has missed its `restrictConsumers`, until the next retry. */
+/**
+ * How old the configuration may be when a consumer starts without a proof of its grants. If a
+ * deployment has just set `restrictConsumers`, the broker refuses the consumer until its next
+ * retry.
+ */
 const maxUnrestrictedAgeMs = 10_000;
 
 export interface ProvenConsumer extends AnnouncedConsumer {
-  /** Set while its role lacks a grant. It is still announced, so that `status` shows it. */
+  /** Set while the role lacks a grant. The consumer is still announced, so `status` shows it. */
   denial?: SpanMqError | undefined;
 }
 
@@ -34,7 +38,10 @@ export async function proveNewConsumer(
   consumer.isPending = false;
 }
 
-/** The role may have got its grant since, or a table restore may have lost the approval. */
+/**
+ * Proves the grants of refused consumers again. The role may have got its grant since, or a table
+ * restore may have lost the approval.
+ */
 export async function retryRefusedConsumers(
   context: ConnectionContext,
   announcer: Announcer,

@@ -55,7 +55,7 @@ export class ConsumerRegistry {
   readonly #fixedSettings = new Map<string, FixedSettings>();
   readonly #stopWatching: () => void;
   #createdCount = 0;
-  /** The consumers that wait for the broker's current configuration. */
+  /** The number of new consumers that wait for the broker's current configuration. */
   #waitingCount = 0;
 
   /** @param closing Aborts when the connection starts to close. */
@@ -352,7 +352,7 @@ export class ConsumerRegistry {
 
   async #renewLease(): Promise<void> {
     if (this.#registrations.size === 0 && !this.#announcer.hasInbox) return;
-    // A consumer whose caller polls has no other reason to read.
+    // Nothing else refreshes the configuration for a consumer whose caller polls the queue itself.
     void this.#context.watch.refresh();
     const report = (
       code: "ANNOUNCE_FAILED" | "STORE_UNAVAILABLE",

@@ -26,9 +26,9 @@ type BatchHandler<M> = (messages: [M, ...M[]]) => unknown;
 /** If this many messages fail alone and none succeeds, the cause is not one of the messages. */
 const maxFailedTrials = 4;
 /**
- * One success does not rule out an outage, which can start later or spare some messages. The trials
- * therefore repeat each time that this many messages have failed alone. They then stop the split
- * only after this many failures, because a wrong stop fails healthy messages.
+ * After a success, this many single failures start new trials (runs of one message), because an
+ * outage can start later or spare some messages. Those trials also need this many failures to end
+ * the splitting, because ending it wrongly fails healthy messages.
  */
 const maxLaterFailures = 8;
 
@@ -56,7 +56,7 @@ class BatchRun<M extends BatchMessage> {
   readonly #messages: readonly M[];
   readonly #options: BatchOptions<M>;
   #hasSucceeded = false;
-  /** The messages that have failed alone since the last trials. */
+  /** The number of messages that have failed alone since the last trials. */
   #failedCount = 0;
 
   constructor(handler: BatchHandler<M>, messages: readonly M[], options: BatchOptions<M>) {

@@ -12,7 +12,7 @@ export function serializeBody(body: unknown): string | Uint8Array {
   return serializeJson(body, "body", notJsonError);
 }
 
-/** Throws if JSON cannot represent the value faithfully. `name` starts the path of the fault. */
+/** Throws if JSON cannot represent the value faithfully. The error calls the root `name`. */
 export function serializeJson(
   root: unknown,
   name: string,

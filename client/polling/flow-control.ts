@@ -17,7 +17,10 @@ export interface FlowControl extends Capacity {
   limitDownload(download: () => Promise<Message>): Promise<Message | undefined>;
   /** Reports a message that returns to its queue without having reached the handler. */
   onUnhandled(message: SpanMqMessage): void;
-  /** Whether an acknowledged message's delete may wait for others, and its FIFO group go on meanwhile. */
+  /**
+   * Whether an acknowledged message's delete may wait to join a batch. The next message of its FIFO
+   * group then does not wait for the delete.
+   */
   defersDelete(message: SpanMqMessage): boolean;
   /** Reports whether SQS deleted a message that the handler has acknowledged. */
   onDeleteFinished(message: SpanMqMessage, isDeleted: boolean): void;

@@ -22,7 +22,7 @@ const deferredDeleteLingerMs = 50;
 type LimitFunction = <T>(task: () => Promise<T>) => Promise<T>;
 
 export interface PollOptions extends ReceiverOptions, Omit<InFlightOptions, "visibilitySeconds"> {
-  /** Overrides the queue's visibility timeout. It is asked for each receive. */
+  /** Overrides the queue's visibility timeout. Called for each receive. */
   readonly getVisibilitySeconds?: () => number | undefined;
   readonly sqs: SQSClient;
   /** The number of handler slots for this queue. */
@@ -38,7 +38,9 @@ export interface PollOptions extends ReceiverOptions, Omit<InFlightOptions, "vis
   readonly pauseGate?: PauseGate | undefined;
   /** Starts a group's next handler without waiting for SQS to delete the previous message. */
   readonly overlapsDeletes?: boolean;
-  /** Does the same for one acknowledged message, and lets its delete wait to share a call. */
+  /**
+   * Like `overlapsDeletes` for one acknowledged message, whose delete may also wait for a batch.
+   */
   readonly defersDelete?: (record: TransportRecord) => boolean;
   /** Never rejects. */
   readonly handle: (record: TransportRecord, inFlight: InFlightMessage) => Promise<Outcome>;
@@ -211,7 +213,7 @@ async function processGroup(
     if (waiting.length === 0) options.control?.noteFinished();
     if (!isAcknowledged) break;
     const isDeferred = options.defersDelete?.(message.record) ?? false;
-    // SQS holds back a FIFO group's next batch until the last delete of this one.
+    // A FIFO batch's last delete never waits, because SQS holds back the next batch until then.
     const lingers = isDeferred && (waiting.length > 0 || isStandard(message));
     const deleted = deleteMessage(message, options, lingers).then((isDeleted) => {
       hasFailedDelete ||= !isDeleted;

@@ -9,10 +9,12 @@ import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
 
 const topicCreationTimeoutMs = 60_000;
-/** If control crashes, SQS hides a request for longer than the timeout, so the client repeats it. */
+/**
+ * If control crashes, SQS hides a request for longer than the timeout, so the client repeats it.
+ */
 const topicRequestIntervalMs = 15_000;
 
-/** The broker creates no FIFO destination on first use. */
+/** Throws for an undeclared FIFO destination, which the broker would not create on first use. */
 export function checkDeclared(config: BrokerConfig, destination: Destination): void {
   const undeclared = splitComposite(destination).find(
     (part) => isFifo(part) && !isDeclaredOrCreatable(config, part),
@@ -38,7 +40,7 @@ export async function createTopic(
     if (view && view.value.readyAt <= Date.now()) return true;
     if (!view && elapsedMs >= repeatAtMs) {
       repeatAtMs = elapsedMs + topicRequestIntervalMs;
-      // The timeout reports a failure that lasts.
+      // If the requests keep failing, the timeout reports it.
       request().catch(() => {});
     }
     if (elapsedMs < topicCreationTimeoutMs) return false;

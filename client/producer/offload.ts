@@ -21,7 +21,7 @@ export function createOffloader({
   bodies,
 }: ConnectionContext): <Result>(send: Send<Result>) => Send<Result> {
   const fifoSends = new TaskSet();
-  // An upload can outlast the deployment that turns `largeMessages` off.
+  // After a deployment turns `largeMessages` off, FIFO sends must still wait for running uploads.
   let hasBeenEnabled = false;
 
   async function sendOrOffload<Result>(

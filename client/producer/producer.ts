@@ -68,7 +68,7 @@ interface Encoded {
   readonly bytes: number;
 }
 
-/** What stays the same from the start of a send to its end. */
+/** The values that one send keeps from start to end, even during a deployment. */
 interface Call {
   readonly linger: Linger | undefined;
   readonly config: BrokerConfig;

@@ -38,12 +38,12 @@ export function applySchedule(
   return elapsedMs > 0 ? subtractElapsed(scheduled, elapsedMs) : scheduled;
 }
 
-/** Returns options with which a message's delay and time to live started `elapsedMs` ago. */
+/** Adds an internal option that shortens the message's delay and time to live by `elapsedMs`. */
 export function withElapsed(options: SendOptions, elapsedMs: number): ScheduleOptions {
   return { ...options, [elapsedKey]: elapsedMs };
 }
 
-/** The broker counts the delay and `expiration - timestamp` from the arrival. */
+/** The broker counts the delay and the time to live from the arrival, so both are shortened. */
 function subtractElapsed(message: ProducerMessage, elapsedMs: number): ProducerMessage {
   const { delayMs = 0, ...rest } = message;
   const { expiration, timestamp = 0 } = rest;
@@ -76,7 +76,10 @@ function applyAnySchedule(
   return applyStrictSchedule(message, options, requireFeature, now);
 }
 
-/** Returns options with which a scheduled message counts as sent at an earlier time. */
+/**
+ * Adds an internal option that gives a message with `deliverAt` the earlier timestamp `sentAt`. A
+ * cancellation that was made since then also covers the message.
+ */
 export function backdateIfScheduled(options: SendOptions, sentAt: number): ScheduleOptions {
   return options.deliverAt === undefined ? options : { ...options, [backdateKey]: sentAt };
 }
@@ -132,7 +135,7 @@ function backdate(message: ProducerMessage, sentAt: number, now: number): Produc
     timestamp: sentAt,
     // The broker looks for a cancellation only if a message is not yet due when it arrives.
     delayMs: 1,
-    // It counts `expiration - timestamp` from the arrival, so both move together.
+    // The broker counts `expiration - timestamp` from the arrival, so both move together.
     ...(expiration && { expiration: expiration - (now - sentAt) }),
   };
 }

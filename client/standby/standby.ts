@@ -22,7 +22,7 @@ import type { BrokerWatch } from "../watch/broker-watch.ts";
 import { CopySender } from "./copy-sender.ts";
 import { Fence } from "./fence.ts";
 
-/** What a connection does for standbys. Without one, it makes no calls. */
+/** What a connection does for standbys. If the network has no standby, it makes no AWS calls. */
 export interface StandbyClient {
   readonly copies: CopySender;
   readonly receipts: ReceiptSender;

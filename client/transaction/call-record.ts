@@ -9,7 +9,7 @@ import { invalidArgument, SpanMqError } from "../errors/errors.ts";
 import { serializeJson } from "../message/body.ts";
 import type { Commit } from "./store.ts";
 
-/** It is stored as JSON, so its fields must not change. */
+/** The record is stored as JSON, so its fields must not change. */
 export interface CallRecord {
   /** Identifies the call, so that it can recognise its own commit after a lost response. */
   readonly attempt: string;
@@ -57,7 +57,7 @@ export function hashFingerprint(id: string, fingerprint: unknown): string | unde
   return createHash("sha256").update(JSON.stringify(id)).update(data).digest("hex");
 }
 
-/** A caller that repeats a request may order its keys differently. */
+/** Sorts object keys, because a caller that repeats a request may order them differently. */
 function toSortedJson(fingerprint: unknown): string {
   const json = serializeJson(fingerprint, "fingerprint", (detail) =>
     invalidArgument(`fingerprint must be a string, a Uint8Array or a JSON value: ${detail}`),

@@ -32,9 +32,11 @@ interface Attempt {
 
 /** A DynamoDB transaction has 100 actions, and the commit's row takes one. */
 const maxWrites = 99;
-/** A DynamoDB item holds 400 KiB. The rest is for the row's other fields, except a stored result. */
+/**
+ * A DynamoDB item holds 400 KiB. The rest is for the row's other fields, except a stored result.
+ */
 const maxOutputBytes = 390 * 1_024;
-/** Holds the record of a call without its result. */
+/** The room that a row reserves for a `CallRecord` without its result. */
 const callRecordBytes = 256;
 
 interface Effects {
@@ -87,7 +89,7 @@ async function fillAndCommit(
   await outbox.host.context.watch?.refresh();
   const effects = await collectEffects(outbox.host, fill);
   const { result, writes, outputs, onRefusal } = effects;
-  // `transact` refuses this key, whatever its value.
+  // `transact` rejects any result with the key `later`, whatever its value.
   if (attempt.recordCall && "later" in Object(result)) return { later: 0 };
   const outcome = toOutcome(result);
   if (outcome !== "acknowledge") return outcome;
@@ -181,7 +183,7 @@ export async function collectEffects(host: TransactionHost, run: Fill): Promise<
     result = await run({
       write,
       onConditionFailed,
-      // Handlers return these calls, so the result must stay `undefined`.
+      // A handler may end with `return tx.send(…)`, so these two must return `undefined`.
       send: (queue, body, options) => void addOutput("queue", queue, body, options),
       publish: (topic, body, options) => void addOutput("topic", topic, body, options),
       sendAndGetId: (...send) => getOutputId(addOutput("queue", ...send)),

@@ -12,7 +12,10 @@ import { withElapsed } from "../producer/schedule.ts";
 import { toSendOptions, toStoredBody, toStoredProperty } from "./output.ts";
 import type { Output } from "./store.ts";
 
-/** Keeps the options as they are, so that a later send passes the checks that the first one passed. */
+/**
+ * Converts a send for storage. It keeps the options unchanged, so that a sweep's send passes the
+ * same checks as the gateway's own.
+ */
 export function createGatewayOutput(
   destination: Destination,
   body: string | Uint8Array,
@@ -32,7 +35,10 @@ export function createGatewayOutput(
   };
 }
 
-/** Returns the options of a later send. Its delay and time to live count from the commit. */
+/**
+ * Returns the options for sending a stored output. The time since the commit is subtracted from its
+ * delay and time to live.
+ */
 export function toGatewaySendOptions(output: Output, fields: GatewayFields): GatewaySendOptions {
   const options = withElapsed(toSendOptions(output), Date.now() - output.createdAt);
   return { ...options, [gatewayFields]: fields };

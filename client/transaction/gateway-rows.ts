@@ -11,8 +11,9 @@ const maxRows = 10;
 const maxActions = 100;
 
 /**
- * Versions 0.5 and 0.6 would send a gateway's outputs without their JMS fields. They find only one
- * output with these options, so they send nothing, leave the row pending and report this text.
+ * The invalid options of a decoy output, which is all that versions 0.5 and 0.6 find in the row.
+ * They would send the real outputs without their JMS fields. The decoy makes them send nothing,
+ * leave the row pending and report this text.
  */
 const refusedOptions = { priority: "of a gateway's commit: upgrade SpanMQ to send it" };
 

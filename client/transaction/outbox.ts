@@ -99,8 +99,8 @@ async function sendInOrder(
 ): Promise<void> {
   for (const output of outputs) {
     const method = chooseSendMethod(output.destination);
-    // A cancellation covers only earlier sends, and can precede this one. A gateway's output
-    // already has its producer's timestamp.
+    // A cancellation covers only earlier sends, and can arrive before this send. The message is
+    // therefore backdated to its commit. A gateway's output already has its producer's timestamp.
     const options = output.gatewayFields
       ? toGatewaySendOptions(output, output.gatewayFields)
       : backdateIfScheduled(toSendOptions(output), committedAt);

@@ -13,7 +13,10 @@ export interface Output {
   readonly options: SendOptions;
   /** When `options.timeToLive` started, in milliseconds since the epoch. */
   readonly createdAt: number;
-  /** Set for each output of a gateway's commit. */
+  /**
+   * The JMS fields that `options` cannot express, such as the producer's JMSMessageID. Present
+   * exactly if a gateway stored the output.
+   */
   readonly gatewayFields?: GatewayFields;
 }
 
@@ -38,13 +41,19 @@ export interface Commit {
   readonly attempt?: string;
   /** A condition failed, so the handler's alternative committed. */
   readonly isRefused?: true;
-  /** In a gateway's marker for a message that it consumed: the key of the commit with the outputs. */
+  /**
+   * Set in a marker, the row that records that a gateway has consumed a message. It is the key of
+   * the commit that holds the outputs.
+   */
   readonly outputsKey?: string;
 }
 
 /** A gateway's commit, which can consume several messages. */
 export interface GatewayCommit extends Commit {
-  /** Each key gets a marker in the same transaction. `CONDITION_FAILED` lists those that exist. */
+  /**
+   * The keys of the consumed messages. Each gets a marker row in the same transaction. If some
+   * already have one, the commit fails with `CONDITION_FAILED`, which lists their positions.
+   */
   readonly inputKeys?: readonly string[];
 }
 

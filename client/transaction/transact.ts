@@ -34,7 +34,8 @@ const defaultSendTimeoutMs = 2_000;
  * @example
  * const { value } = await transact((tx) => {
  *   const reminder = tx.sendAndGetId("queue://reminders", "v-1", { delayMs: 60_000 });
- *   tx.write({ Put: { TableName: "visits", Item: { id: { S: "v-1" }, reminder: { S: reminder } } } });
+ *   const item = { id: { S: "v-1" }, reminder: { S: reminder } };
+ *   tx.write({ Put: { TableName: "visits", Item: item } });
  *   return { reminder };
  * }, { table: "once", connection, id: "request-1", storeResult: true });
  */

@@ -193,7 +193,10 @@ function isCurrent({ readAt, expiresAt }: Route, now: number): boolean {
   return readAt <= now && now < expiresAt;
 }
 
-/** Ignores a broker that has joined the network or moved, until the connection knows that deployment. */
+/**
+ * Returns the view's direct target only if this connection's configuration has that broker in that
+ * region. A new or moved broker therefore gets no direct sends until the next refresh.
+ */
 function findKnownBroker(
   brokers: readonly BrokerLocation[],
   { direct, directRegion }: DestinationView,

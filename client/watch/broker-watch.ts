@@ -51,7 +51,7 @@ export class BrokerWatch {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Returns a read to wait for if `latest` is `maxAgeMs` old. See `Refresher`. */
+  /** Returns a promise to wait for if `latest` is at least `maxAgeMs` old. See `Refresher`. */
   refresh(maxAgeMs = maxConfigAgeMs): Promise<void> | undefined {
     return this.#refresher.refresh(maxAgeMs);
   }

@@ -5,9 +5,9 @@ import { sleep } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { Refresher } from "./refresher.ts";
 
-/** With a long poll of 20 seconds, a consumer stops within the promised 90. */
+/** With a long poll of 20 seconds, a consumer stops within the documented 90 seconds. */
 const maxPauseAgeMs = 60_000;
-/** A consumer that starts during a pause must not receive only because the table is slow. */
+/** Longer than the default, so that a slow read does not let a new consumer ignore a pause. */
 const readTimeoutMs = 5_000;
 const resumeCheckMs = 2_000;
 
@@ -18,7 +18,7 @@ export interface PauseGate {
   waitWhilePaused(signal: AbortSignal): Promise<boolean>;
 }
 
-/** The queues that operators have paused at a broker. Only the consumers of queues read them. */
+/** The queues that operators have paused at a broker. Only queue consumers read this list. */
 export class QueuePauses {
   readonly #refresher: Refresher<readonly { readonly id: string }[]>;
   #paused: readonly Destination[] = [];
@@ -46,8 +46,9 @@ export class QueuePauses {
   }
 
   /**
-   * Returns nothing for topics. A pause of any part stops the whole SQS queue, because returning
-   * only that part's messages would count as receives, and reorder them.
+   * Returns the gate for one SQS queue, or nothing if it gets only topic messages. A pause of any
+   * part stops the whole SQS queue, because returning only that part's messages would count as
+   * receives, and reorder them.
    *
    * @param parts The names and patterns whose messages arrive in the SQS queue.
    */

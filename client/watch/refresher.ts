@@ -29,8 +29,9 @@ export class Refresher<Value> {
   }
 
   /**
-   * Returns a read to wait for if the value is `maxAgeMs` old. The read starts at half that age, so
-   * a steady caller never waits. Never rejects: after a failure, the last known value applies.
+   * Returns a promise to wait for if the value is at least `maxAgeMs` old. A background read starts
+   * at half that age, so a frequent caller never waits. Never rejects: after a failure, the last
+   * known value applies.
    */
   refresh(maxAgeMs: number): Promise<void> | undefined {
     // A clock that was set back must not prolong the value's use.
@@ -40,7 +41,10 @@ export class Refresher<Value> {
     return ageMs < maxAgeMs ? undefined : this.#reading;
   }
 
-  /** Lambda can freeze the process during a read. The answer may then be old, so it reads again. */
+  /**
+   * Reads again if the wait took far too long. Lambda may have frozen the process during the first
+   * read, whose answer is then out of date.
+   */
   async #check(): Promise<void> {
     const startedAt = Date.now();
     const { timeoutMs = readTimeoutMs } = this.#options;

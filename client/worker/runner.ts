@@ -64,7 +64,9 @@ export class HandlerRunner {
     return this.#runs.size;
   }
 
-  /** Describes the oldest run, if it has lasted this long. A batch is named by its first message. */
+  /**
+   * Describes the oldest run, if it has lasted this long. A batch is named by its first message.
+   */
   findStall(stallAfterMs: number): Stall | undefined {
     const now = Date.now();
     const stalled = [...this.#runs].filter(({ startedAt }) => now - startedAt >= stallAfterMs);

@@ -13,7 +13,7 @@ const sendAndReceiveActions = [
   "sqs:GetQueueAttributes",
 ];
 
-/** What shows that a bridge's source topic still has its subscription. */
+/** The actions that check whether a bridge's source topic still has its subscription. */
 const watchActions = ["sns:ListSubscriptionsByTopic"];
 
 /** What each of a broker's functions does with an existing queue or topic. */

@@ -10,7 +10,10 @@ import type { Network } from "./network.ts";
 
 type PrimaryConfig = Pick<BrokerConfig, "broker" | "connectors" | "destinationPolicies">;
 
-/** Advises on the consumers that the file declares. Only `doctor` can see those that connect. */
+/**
+ * Warns of queues with declared consumers at both a primary and its standby. Only `doctor` can see
+ * the consumers that connect at run time.
+ */
 export function suggestLocalConsumers({ brokers, connectors }: Network): string[] {
   return brokers.flatMap(({ id: broker, destinationPolicies = [], consumers }) =>
     brokers.flatMap((standby) => {

@@ -40,7 +40,7 @@ export function listBridgeSubscriptions(
   });
 }
 
-/** The check can list such a topic's subscriptions only if its owner allows that. */
+/** Whether the topic is in another account, whose owner must allow listing its subscriptions. */
 export function isInOtherAccount({ topicArn, queueArn }: BridgeSubscription): boolean {
   return topicArn.split(":")[4] !== queueArn.split(":")[4];
 }

@@ -116,7 +116,9 @@ async function claimInOrder<P, D extends Delivery<P>>(
   return granted;
 }
 
-/** The SDK repeats a call after losing the response, and then finds its own claim. */
+/**
+ * A claim of this same attempt counts as granted: the SDK retries a call whose response was lost.
+ */
 function isGranted<P>({ attempt }: Claim<P>, result: ClaimResult<P> = missingClaimResult): boolean {
   if (result.answer === "found") return result.record.attempt === attempt;
   return result.answer === "granted";

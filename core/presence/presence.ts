@@ -56,7 +56,7 @@ export interface ConnectionState {
   readonly followsInbox?: boolean;
   /** Its durable subscribers send receipts to the standbys of their topics. */
   readonly sendsReceipts?: boolean;
-  /** Its consumers stop while an operator has paused their queue. For operators only. */
+  /** Whether the connection's consumers obey an operator's pause. Routing ignores it. */
   readonly followsPauses?: boolean;
   /** How many of its inboxes were deleted while the connection was paused. The broker sets it. */
   readonly inboxGeneration?: number;

@@ -85,8 +85,9 @@ export function serveConsumer(
   }
 
   /**
-   * Qpid JMS says "undeliverable here" of a message that has expired or passed its redelivery limit.
-   * The application's other consumers would say the same, and an ordinary subscription has no others.
+   * Treats "undeliverable here" as a refusal if no other consumer could take the message. Qpid JMS
+   * sends it for a message that has expired or passed its redelivery limit, and the application's
+   * other consumers would do the same. A non-durable, unshared subscription has no other consumers.
    */
   function readOutcome(state: DeliveryState): Outcome {
     const {
@@ -108,9 +109,10 @@ export function serveConsumer(
   }
 
   /**
-   * Some clients settle nothing when they close, and rely on a default outcome that fails it all.
-   * Most of those messages were only prefetched. One that the application keeps failing soon is the
-   * first of a link, so only that one counts. Qpid JMS settles what its application has received.
+   * Some clients settle nothing when they close, and set the default outcome `failed`. Most of
+   * their unsettled messages were only prefetched, so the gateway fails only the oldest, and only
+   * if the link has settled nothing. A message that the application keeps failing soon reaches that
+   * position. Qpid JMS needs no such rule, because it settles what its application has received.
    */
   function detach(): void {
     if (source.defaultOutcome !== "failed" || isQpidJms) consumer.end("closed");

@@ -4,11 +4,12 @@ import type { Link } from "./link.ts";
 const maxWaitMs = 1_000;
 
 /**
+ * Withholds messages from a restored link until Qpid JMS has repeated its interrupted drain.
+ *
  * Before a rollback, Qpid JMS drains each link and discards the messages that it has prefetched.
- * After a reconnection it repeats an unanswered drain, but then never releases what it discards.
- * Those messages stay unsettled until the consumer closes. ActiveMQ answers a drain at once, but the
- * gateway waits for SQS, so a cut often interrupts one. The restored link therefore gets no message
- * until the drain has come again.
+ * After a reconnection, it repeats an unanswered drain, but then never releases what it discards.
+ * Those messages would stay unsettled until the consumer closes. ActiveMQ answers a drain at once,
+ * but the gateway waits for SQS, so a lost connection often interrupts one.
  */
 export class InterruptedDrain {
   readonly #link: Link;

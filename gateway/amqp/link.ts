@@ -194,7 +194,7 @@ export class Link {
     return this.#phase === "open" && this.hasUnansweredDrain;
   }
 
-  /** Like `isDraining`, but it stays true when the link ends. */
+  /** Like `isDraining`, but stays true after the link has ended. */
   get hasUnansweredDrain(): boolean {
     return this.#link._draining && this.#link.credit > 0;
   }
@@ -236,7 +236,7 @@ export class Link {
     this.#phase = "ended";
   }
 
-  /** Also passes on the messages that were on their way when the link or its connection ended. */
+  /** The listener also gets the messages that were in transit when the link or connection ended. */
   onTransfer(listener: (transfer: Transfer) => void): void {
     this.#link.on("message", ({ message, delivery }: EventContext) => {
       if (!delivery) return;

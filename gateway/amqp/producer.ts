@@ -29,7 +29,10 @@ export function serveProducer(
   const { broker } = connection;
   let startedCount = 0;
   let finishedCount = 0;
-  /** A client that sends before it has its last outcome is not waiting in each call. */
+  /**
+   * Whether the client has sent before its previous outcome, which shows that it sends
+   * asynchronously.
+   */
   let isPipelined = false;
   /** Why the gateway closed the link. Later messages must not overtake the one that failed. */
   let failure: unknown;

@@ -90,7 +90,10 @@ function serveConnection(
   });
 }
 
-/** rhea answers a client's close frame by calling `close` on the next tick. */
+/**
+ * Delays the answer to a client's close frame, which rhea sends by calling `close` on the next
+ * tick.
+ */
 function delayClose(amqp: Connection, until: Promise<void>): void {
   const close = amqp.close.bind(amqp);
   amqp.close = (error) => void until.then(() => close(error));

@@ -24,7 +24,7 @@ export interface Broker {
   readonly addresses: AddressMap;
   readonly checkName: NameChecker;
   readonly checkSchedule: ReturnType<typeof createScheduleChecker>;
-  /** Reports a destination that cannot obey `_AMQ_DUPL_ID`. */
+  /** Warns that a destination ignores `_AMQ_DUPL_ID`, and so delivers repeated sends. */
   readonly warnOfRepeats: (destination: Destination) => void;
   readonly newQueues: NewQueues;
   /** Logs a request that a login's rights do not allow. */
@@ -44,7 +44,7 @@ export interface Broker {
   readonly scheduleSample: SampleScheduler;
   /** They are separate, so that unacknowledged messages cannot block the sends that they wait for. */
   readonly budgets: Readonly<Record<"sends" | "transactions" | "deliveries", Budget>>;
-  /** A commit does not wait for the deletes of its inputs. */
+  /** Whether a commit is answered before SQS has deleted the messages that it consumed. */
   readonly defersDeletes: boolean;
   readonly limits: GatewayLimits;
   readonly counters: Required<GatewayCounters>;

@@ -87,7 +87,7 @@ export class Browser implements Receiver {
       );
     const queued = isTemporary(queue) ? [] : await this.#readQueue(queue, selector);
     if (!this.#isOpening()) return;
-    // A consumer may have taken a message since the browser saw it.
+    // A message is in both lists if a consumer took it after the browser had read it from SQS.
     const found = [...this.#listHeld(queue, selector), ...queued];
     const sample = [...new Map(found.map((browsed) => [browsed.message.id, browsed])).values()]
       .sort((left, right) => left.message.timestamp - right.message.timestamp)
@@ -112,7 +112,10 @@ export class Browser implements Receiver {
     }));
   }
 
-  /** SQS hides the messages that this gateway's consumers have prefetched. */
+  /**
+   * Lists the messages that this gateway's consumers have prefetched, which SQS hides from a
+   * browse.
+   */
   #listHeld(queue: Destination, selector: string | undefined): Browsed[] {
     const { prefetchers, temporaries } = this.#scope.broker;
     const holder = isTemporary(queue) ? temporaries.openPrefetcher(queue) : prefetchers;

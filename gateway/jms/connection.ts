@@ -113,7 +113,10 @@ export class ClientConnection implements ConnectionScope, ServedPeer {
     checkDestination(this, destination);
   }
 
-  /** Like `checkProducer`. The result, if any, resolves when a new queue exists, and never rejects. */
+  /**
+   * Like `checkProducer`, but also creates a missing queue, and then returns a promise that
+   * resolves when the queue exists or the wait has timed out. The promise never rejects.
+   */
   openProducer(destination: Destination): Promise<unknown> | undefined {
     this.checkProducer(destination);
     return this.broker.newQueues.prepare(destination);

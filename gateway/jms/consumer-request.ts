@@ -36,7 +36,7 @@ export interface ConsumerRequest extends BrowserRequest {
   readonly subscription?: NamedSubscription | undefined;
   readonly exclusive?: boolean | undefined;
   readonly priority?: number | undefined;
-  /** It only causes a warning. */
+  /** The gateway keeps no earlier messages for a subscriber, so this only causes a warning. */
   readonly isRetroactive?: boolean | undefined;
 }
 

@@ -182,17 +182,23 @@ export class Consumer implements Receiver, Reader {
     this.close((held) => held === suspect);
   }
 
-  /** Like `end`, for a client that says which messages its application saw. Those have failed. */
+  /**
+   * Like `end`, for a client that says which messages its application saw. Those count as failed
+   * deliveries, and the others are released.
+   */
   close(hasFailed: (held: HeldMessage) => boolean): void {
     this.#phase = "ended";
     this.#cancelPull();
     this.connection.receivers.delete(this);
     for (const held of this.#unsettled) this.settle(held, hasFailed(held) ? "failed" : "released");
-    // This comes last, so that its groups move to their next owners whole and in order.
+    // The consumer leaves last, so that its groups move to their next owners whole and in order.
     this.#prefetcher?.remove(this);
   }
 
-  /** Call it before the gateway ends the consumer, because the client then cannot say what it saw. */
+  /**
+   * Marks the unsettled messages as redelivered. Call it before the gateway itself ends the
+   * consumer, because the client then cannot say which of them its application saw.
+   */
   markUnsettled(): void {
     for (const held of this.#unsettled) markRedelivered(held);
   }

@@ -2,7 +2,7 @@ import { describeFailure } from "../../core/error-text.ts";
 import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
 
-/** A producer can repeat one mistake thousands of times in a second. */
+/** Failures are gathered for this long, because a producer can cause thousands in a second. */
 const reportDelayMs = 1_000;
 
 /** Counts and logs one connection's failed sends that no call of the client is waiting for. */

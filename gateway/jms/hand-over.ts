@@ -47,7 +47,7 @@ export class HandOver {
     const { destination, options } = outgoing;
     if (options.deduplicationId === undefined) return this.#offerNew(outgoing, recipients);
     const key = `${toDestinationKey(destination)} ${options.deduplicationId}`;
-    // A repeat takes the same way as the first send, because only that way can recognise it.
+    // A repeat takes the first send's path, memory or AWS, because only that path can recognise it.
     const isHandedOver = this.#recentIds.get(key) ?? this.#offerNew(outgoing, recipients);
     this.#recentIds.set(key, isHandedOver);
     return isHandedOver;
@@ -68,7 +68,9 @@ export class HandOver {
     return true;
   }
 
-  /** Returns the message as it would arrive, unless the client library would offload or refuse it. */
+  /**
+   * Returns the message as a consumer would receive it, or nothing if it is too large or invalid.
+   */
   #toMessage({ destination, body, options }: Outgoing): Message | undefined {
     try {
       const message = toProducerMessage(destination, body, options, Date.now());

@@ -9,8 +9,8 @@ const maxWaitMs = 5_000;
 const checkIntervalMs = 200;
 
 /**
- * Creates a queue before its first message. Otherwise dispatch finds no queue, and tries the message
- * again after 2, 4 and 8 seconds. That also makes a failure here harmless.
+ * Has the broker create a queue before its first message. Otherwise dispatch finds no queue, and
+ * retries the message after 2, 4 and 8 seconds. Those retries also make a failure here harmless.
  */
 export class NewQueues {
   readonly #context: ConnectionContext;

@@ -68,7 +68,8 @@ export class Outbox {
   /**
    * Resolves when AWS has answered. Never rejects.
    *
-   * @param isLate The connection has ended, perhaps for a failure that the message must not overtake.
+   * @param isLate The connection has already ended. A FIFO message is then skipped if an earlier
+   * one has failed, so that it cannot overtake that one.
    */
   async send(message: Outgoing, isLate = false): Promise<SendResult> {
     if (this.#handOver(message)) return accepted;

@@ -79,7 +79,10 @@ function toOutgoing(scope: ConnectionScope, encodedBytes: number, decode: () => 
   };
 }
 
-/** A peer can return a message that SpanMQ has sent it, and that is no repeated send. */
+/**
+ * Turns `_AMQ_DUPL_ID` into a deduplication id. An ActiveMQ peer's messages are exempt, because a
+ * message that returns from the peer would be dropped as a duplicate.
+ */
 function applyDuplicateId(
   { broker, peerName }: ConnectionScope,
   { destination, options }: Sent,

@@ -32,7 +32,7 @@ import { RecentSends } from "./sending/recent-sends.ts";
 import { TopicNames } from "./sending/topic-names.ts";
 import { Temporaries } from "./temporaries.ts";
 
-/** The watch itself reads at most twice a minute. */
+/** How often the gateway calls `BrokerWatch.refresh`, which reads at most twice a minute. */
 const watchIntervalMs = 10_000;
 
 interface ServiceOptions {
@@ -58,7 +58,7 @@ export interface Service {
   connect(peer: Peer, options: ConnectionOptions): ClientConnection;
   /** Receives the topics until `close`. Resolves when their subscriptions are in effect. */
   keepTopics(names: readonly string[]): Promise<void>;
-  /** Warns that ending the process would lose sends, if it would. */
+  /** Warns if sends still wait for AWS, because killing the process would lose them. */
   reportPendingSends(): void;
   /** Releases the broker's resources. Every peer has closed by then. */
   close(): Promise<void>;
@@ -76,7 +76,8 @@ export function createService(
 ): Service {
   const { id, fifo, transactionTable, warnsAboutOrder, limits, counters } = options;
   const addresses = createAddressMap(fifo, context.config);
-  // The checks of a client's request cannot wait for a read, so an idle gateway keeps reading.
+  // A client's request is checked synchronously, so even an idle gateway keeps its configuration
+  // current.
   const watchTimer = setInterval(() => void context.watch.refresh(), watchIntervalMs).unref();
   const client = createConnection(context);
   const deliveryCounts = new DeliveryCounts();

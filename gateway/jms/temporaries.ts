@@ -27,7 +27,7 @@ interface Temporary {
   /** Runs while the destination waits for its client to reconnect. */
   orphanTimer?: NodeJS.Timeout | undefined;
   readonly destination: TemporaryDestination;
-  /** A queue has one for its whole life. A topic has one for each subscriber. */
+  /** A queue has one recipient for its whole life. A topic has one for each subscriber. */
   readonly recipients: Map<Recipient, AbortController>;
 }
 

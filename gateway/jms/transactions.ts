@@ -9,7 +9,10 @@ import type { HeldMessage, Outcome } from "./consuming/held-message.ts";
 import type { Outbox, SendResult } from "./outbox.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
-/** A write that timed out can still arrive. Its inputs stay hidden meanwhile, so no application gets them. */
+/**
+ * How long the inputs of an unanswered commit stay hidden. A write that timed out can still
+ * succeed, and no application may get its inputs meanwhile.
+ */
 const lateWriteMs = 10_000;
 
 interface Transaction {
@@ -100,7 +103,8 @@ export class Transactions {
    * if it has closed the connection, and the client must get no answer.
    *
    * Crash window: if the gateway dies meanwhile, some outputs may have been sent, and SQS redelivers
-   * the inputs that were not deleted yet. Only a commit table lets another gateway finish the commit.
+   * the inputs that were not deleted yet. Only a commit table lets another gateway finish the
+   * commit.
    */
   async commit(id: string): Promise<boolean> {
     const transaction = this.#take(id);
@@ -124,7 +128,9 @@ export class Transactions {
     }
   }
 
-  /** Resolves when the inputs of every answered commit are deleted, or their deletes have failed. */
+  /**
+   * Resolves when the inputs of every answered commit are deleted, or their deletes have failed.
+   */
   finishDeletes(): Promise<void> {
     return this.#deferredDeletes.drain();
   }
@@ -141,12 +147,13 @@ export class Transactions {
       if (!owner || transaction.owner === owner) this.rollback(id);
   }
 
-  /** The write decides the commit. No failure after it changes the client's answer. */
+  /** The write to the table decides the commit. No later failure changes the client's answer. */
   async #commitAtomically(table: CommitTable, transaction: Transaction): Promise<boolean> {
     const { context, temporaries } = this.#broker;
     const { inputs, outputs } = transaction;
     const consumed = inputs.filter(({ outcome }) => outcome === "accepted");
-    // A reply inside the gateway would not outlive it, so the table does not need it.
+    // This gateway's temporary destinations end with it, so the table need not store their
+    // messages.
     const replies = outputs.filter(({ destination }) => temporaries.has(destination));
     for (const { destination, body, options } of replies)
       checkMessage(context, destination, body, options);
@@ -169,7 +176,7 @@ export class Transactions {
       for (const each of await Promise.all(replies.map(send)))
         if (each.status !== "accepted") this.#reportLostReply(each.error);
     }
-    // The markers keep an input that was not deleted from being delivered again.
+    // A failed delete is harmless, because the input's marker prevents a second delivery.
     await this.#deleteInputs(transaction);
     this.#countCommit(transaction);
     return true;
@@ -203,7 +210,10 @@ export class Transactions {
     return false;
   }
 
-  /** Replies inside the gateway go last, so that a refusal by AWS can still roll them back. */
+  /**
+   * Sends to this gateway's temporary destinations last, so that a rejection by AWS can still roll
+   * the transaction back.
+   */
   async #sendAll(outputs: readonly Outgoing[]): Promise<SendResult[]> {
     const isLocal = ({ destination }: Outgoing): boolean =>
       this.#broker.temporaries.has(destination);
@@ -305,7 +315,7 @@ export class Transactions {
   }
 }
 
-/** One send alone is atomic already. A commit without sends can only repeat its inputs. */
+/** A single send is already atomic, and a commit without sends can at worst repeat its inputs. */
 function needsTable({ inputs, outputs }: Transaction): boolean {
   return outputs.length > 1 || (outputs.length === 1 && inputs.length > 0);
 }

@@ -2,8 +2,8 @@ import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Peer } from "../server/protocol.ts";
 
 /**
- * Lets one socket carry connections in turn, as an application server's pool does at each use. Each
- * gets a peer of its own, so that the socket keeps nothing of the earlier ones.
+ * Lets one socket carry several JMS connections in turn, as an application server's pool requires.
+ * Each connection gets its own `Peer`, so that the socket keeps no listener of an earlier one.
  */
 export class ReusablePeer {
   readonly #peer: Peer;
@@ -21,7 +21,9 @@ export class ReusablePeer {
     void peer.closed.then(() => this.#closed.resolve());
   }
 
-  /** Returns the peer of the next connection. For the previous one, the socket has closed. */
+  /**
+   * Returns the `Peer` of the next connection. The previous connection sees its socket as closed.
+   */
   next(): Peer {
     const peer = this.#peer;
     this.#closed.resolve();

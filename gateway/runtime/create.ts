@@ -60,7 +60,8 @@ export interface SpanMqGateway extends Gateway {
  * Starts a gateway through which AMQP 1.0, OpenWire and STOMP clients use a broker.
  *
  * @throws SpanMqError `INVALID_ARGUMENT` for an invalid or unsafe option, and `BROKER_NOT_FOUND` if
- * the broker is not deployed in the region. `STORE_UNAVAILABLE` if it cannot read `transactionTable`.
+ * the broker is not deployed in the region. `STORE_UNAVAILABLE` if it cannot read
+ * `transactionTable`.
  * @example
  * const gateway = await createGateway({ network: "orders", broker: "us", region: "us-east-1" });
  * process.once("SIGTERM", () => gateway.close());

@@ -3,12 +3,12 @@ const controlCharacters = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 const maxCauseDepth = 8;
 
 /**
- * Problems quote clients' names and ids, which must not become lines of the log. Returns a copy with
- * its control characters escaped, or the problem itself if it and its causes have none.
+ * Problems quote clients' names and ids, which must not become lines of the log. Returns a copy
+ * with its control characters escaped, or the problem itself if it and its causes have none.
  */
 export function escapeProblem(problem: Error, depth = 0): Error {
   const message = problem.message.replace(controlCharacters, escapeCharacter);
-  // A log prints any other kind of cause with its own escapes.
+  // A cause that is not an `Error` needs no escaping, because the log escapes it when printing.
   const cause =
     problem.cause instanceof Error && depth < maxCauseDepth
       ? escapeProblem(problem.cause, depth + 1)

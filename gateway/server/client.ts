@@ -15,7 +15,7 @@ import { limitError, ThrottledLogin, Violation } from "./violation.ts";
 interface ClientOptions extends Pick<Peer, "address" | "limits" | "budget" | "open"> {
   readonly protocol: Protocol;
   readonly logins: Logins;
-  /** For the input of all clients that waits to be handled. */
+  /** The memory budget for the unhandled input of all clients. */
   readonly inputBudget: Budget;
   onViolation(violation: Violation): void;
   /** The connection has ended, and some of the client's input was not handled. */
@@ -76,7 +76,7 @@ export class Client implements Peer {
     const { logins, address } = this.#options;
     const verdict = logins.check(address, credentials, performance.now());
     this.user = verdict.user;
-    // Without a NUL, the credentials could be only a password.
+    // Credentials without a NUL could be a bare password, so no part of them is kept for the log.
     const usernameBytes = Math.min(credentials.indexOf(0), maxReportedLength);
     this.offeredUsername = credentials.toString("utf8", 0, Math.max(0, usernameBytes));
     this.#isLoggingIn = true;

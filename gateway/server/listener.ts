@@ -45,7 +45,7 @@ export class Listener {
     this.#secureContext = settings.secureContext;
     this.#onProblem = onProblem;
     this.#logRefusal = createLimitedReporter("CONNECTION_REFUSED", onProblem);
-    // It has its own limit, so that failed logins cannot hide a loss.
+    // Lost input has its own rate limit, so that failed logins cannot hide a loss.
     this.#logLostInput = createLimitedReporter("INPUT_LOST", onProblem);
     this.#budget = new Budget(settings.limits.maxBufferedBytes);
     this.#inputBudget = new Budget(settings.limits.maxBufferedBytes);
@@ -127,7 +127,7 @@ export class Listener {
       this.#report(protocol, "a client", this.#tooManyConnections());
       return;
     }
-    // A client can turn off its protocol's heartbeats.
+    // TCP keep-alive is needed, because a client can turn off its protocol's heartbeats.
     tcpSocket.setKeepAlive(true, keepAliveDelayMs);
     const secureContext = this.#secureContext;
     const address = `${tcpSocket.remoteAddress} port ${tcpSocket.remotePort}`;

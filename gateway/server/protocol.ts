@@ -69,8 +69,9 @@ export interface Peer {
   /**
    * Sends what is pending, and ends the socket.
    *
-   * @param error Absent if the client has asked for it, and no later frame is then handled. Otherwise
-   * the protocol still gets an open connection's frames, and passes on the sends among them.
+   * @param error Absent if the client asked to close, and no later frame is then handled. With an
+   * error, the protocol still gets an open connection's remaining frames, so their sends are not
+   * lost.
    */
   close(error?: Refusal): void;
 }

@@ -6,13 +6,13 @@ const maxBytes = 16 * 1_024 * 1_024;
 const chunkOverheadBytes = 256;
 
 /**
- * Takes a socket's input as it arrives, also while no frame can be handled. Input that waited in the
- * client's own socket instead would be lost when the client closes it.
+ * Buffers a socket's input as it arrives, even while the gateway can handle no frame. Input that
+ * stayed in the client's own send buffer would be lost when the client closes its socket.
  */
 export class ReadAhead {
   /** Until this is set, only one chunk waits here. */
   isEnabled = false;
-  /** The limit has stopped the reading at some time, so the client may have had input left. */
+  /** Whether a full buffer has ever paused the socket, so that the client may have unsent input. */
   hasOverflowed = false;
   /** The bytes that arrived, and that `discard` has kept from the parser. */
   discardedBytes = 0;

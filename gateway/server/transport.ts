@@ -27,7 +27,7 @@ export class Transport {
   #isReading = true;
   #resumeReading: (() => void) | undefined;
 
-  /** @param budget For the input of all clients that waits to be handled. */
+  /** @param budget The memory budget for the unhandled input of all clients. */
   constructor(socket: Socket, budget: Budget) {
     this.#socket = socket;
     this.input = new ReadAhead(socket, budget);
@@ -149,8 +149,9 @@ export class Transport {
 }
 
 /**
- * A write to a client that has closed its socket fails. Node would then destroy the socket, with the
- * input that the operating system still holds. Reading ends by itself once it has all that input.
+ * Keeps a failed write from destroying the socket. A write fails once the client has closed its
+ * end, and Node would then discard the input that the operating system still holds. Reading ends by
+ * itself after that input.
  */
 function surviveWriteErrors(socket: Socket, onError: (error: Error) => void): void {
   const { _write: write, _writev: writeMany } = socket;

@@ -24,9 +24,9 @@ export function formatMapJson(entries: Entries): string {
 
 /** Throws if the text does not have this form. */
 export function parseMapJson(text: string): Entries {
-  // This rejects malformed text, on which the pattern could be slow.
+  // Parsing first rejects malformed text, on which `stringOrNumber` could be slow.
   JSON.parse(text);
-  // A long can have more digits than a JavaScript number.
+  // Numbers are quoted, because a long can have more digits than a JavaScript number.
   const exact = text.replace(stringOrNumber, (token) => (token[0] === '"' ? token : `"${token}"`));
   const [map] = [JSON.parse(exact)?.map].flat();
   if (map !== "" && (typeof map !== "object" || map === null))
@@ -77,7 +77,9 @@ function formatText(text: string): string {
   return isNumber || text === "true" || text === "false" ? text : JSON.stringify(text);
 }
 
-/** Returns the shortest decimal that is the same 32-bit number, such as 1.1 for 1.100000023841858. */
+/**
+ * Returns the shortest decimal that is the same 32-bit number, such as 1.1 for 1.100000023841858.
+ */
 function shortenFloat(value: number): number {
   for (let digits = 1; ; digits += 1) {
     const short = Number(value.toPrecision(digits));

@@ -126,7 +126,9 @@ function readBody({ headers, body }: Frame): Body {
   return { type: "bytes", bytes: body };
 }
 
-/** As in ActiveMQ, a frame with `content-length` is not transformed, and malformed text stays text. */
+/**
+ * As in ActiveMQ, a frame with `content-length` is not transformed, and malformed text stays text.
+ */
 function transformBody(body: Body, headers: Headers): { body: BridgeBody; problem?: string } {
   const isMap = headers.get("transformation") === mapJson && !headers.has("content-length");
   if (!isMap || body.type !== "text") return { body };

@@ -139,7 +139,8 @@ export class Subscription implements Subscriber, ConsumerSink {
     if (ending === "closed")
       for (const { held } of this.#deliveries.values()) markRedelivered(held);
     this.#deliveries.clear();
-    // Its open transactions hold none of its messages, so the oldest one counts as failed here.
+    // A STOMP transaction takes messages only at its commit, so a rollback cannot fail the oldest
+    // one.
     this.#consumer.end(ending, ending === "lost");
   }
 

@@ -6,7 +6,9 @@ import { aws_s3_assets as assets, Stack } from "aws-cdk-lib";
 import type { Construct } from "constructs";
 import { gatewayBundle, packageFile, runsFromSource } from "../package-files.ts";
 
-/** Uploads the gateway as one file. The package has it prebuilt, and a checkout bundles its source. */
+/**
+ * Uploads the gateway as one file. The package has it prebuilt, and a checkout bundles its source.
+ */
 export function createBundleAsset(scope: Construct): assets.Asset {
   const upload = (path: string) => new assets.Asset(scope, "Bundle", { path });
   if (!runsFromSource) return upload(packageFile(gatewayBundle));

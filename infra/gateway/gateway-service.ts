@@ -66,12 +66,20 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
   readonly loadBalancer: elb.NetworkLoadBalancer;
   /** Holds the gateway's JSON lines. */
   readonly logGroup: logs.LogGroup;
-  /** The table of atomic commits, unless `atomicCommits` is false. A new one outlasts the construct. */
+  /**
+   * The table of atomic commits, unless `atomicCommits` is false. A table that the construct
+   * creates is retained when the construct is deleted.
+   */
   readonly transactionTable: AuditTable | undefined;
-  /** On healthy tasks, memory, CPU, errors and warnings. They notify the broker's `alarmTopic`. */
+  /**
+   * Alarms on task health, memory, CPU, errors and warnings. They notify the broker's `alarmTopic`.
+   */
   readonly alarms: readonly Alarm[];
 
-  /** @throws If a prop is missing or invalid, or the stack is not in the broker's account and region. */
+  /**
+   * @throws If a prop is missing or invalid, or the stack is not in the broker's account and
+   * region.
+   */
   constructor(scope: Construct, id: string, props: GatewayServiceProps) {
     super(scope, id);
     const topology = validateProps(this, props);
@@ -109,7 +117,8 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
       propagateTags: ecs.PropagatedTagSource.SERVICE,
     });
     const { service } = this;
-    // A task needs its route to pull the images, and to finish its sends while the stack is deleted.
+    // A task needs its internet route to pull the images, and to finish its sends while the stack
+    // is deleted.
     service.node.addDependency(
       task.obtainExecutionRole(),
       selected.internetConnectivityEstablished,
@@ -134,7 +143,7 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
 
   #createTable(): AuditTable {
     const table = new AuditTable(this, "Transactions");
-    // It can hold committed sends that no gateway has sent yet.
+    // The table can hold committed messages that no gateway has sent yet.
     table.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE);
     return table;
   }
@@ -149,7 +158,9 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
     return cluster as ecs.ICluster;
   }
 
-  /** A gateway exits if its broker is not deployed. The CDK cannot order the stacks of two stages. */
+  /**
+   * A gateway exits if its broker is not deployed. The CDK cannot order the stacks of two stages.
+   */
   #deployAfter(broker: GatewayServiceProps["broker"]): void {
     if (Stack.isStack(broker) && Stage.of(broker) === Stage.of(this))
       this.service.node.addDependency(broker.deployment);

@@ -47,8 +47,8 @@ export function grantDownload(role: IRole, objectsArn: string): void {
 }
 
 /**
- * Lets ECS decrypt the logins under a customer managed key. An imported secret rarely names its key,
- * and the CDK grants nothing for an imported key.
+ * Lets ECS decrypt the logins under a customer managed key. An imported secret rarely names its
+ * key, and the CDK grants nothing for an imported key.
  */
 export function grantDecryptLogins(role: IRole, users: ISecret): void {
   const keys = Stack.of(role).formatArn({ service: "kms", resource: "key", resourceName: "*" });
@@ -66,7 +66,10 @@ export function grantDecryptLogins(role: IRole, users: ISecret): void {
   acknowledgeWildcards(role, grant, "A condition limits the grant to the secret with the logins.");
 }
 
-/** Adds the FIFO destinations that the names can stand for. A final `>` covers them already. */
+/**
+ * Adds `NAME.fifo` for each name that the `fifo` patterns may map. A pattern that ends in `>`
+ * already covers it.
+ */
 function listGrantedNames(names: readonly string[], fifo: readonly Destination[]): string[] {
   const mapped = parseGrantDestinations(names)
     .filter((each) => !isFifo(each) && !each.name.endsWith(">"))

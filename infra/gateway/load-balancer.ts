@@ -21,9 +21,9 @@ interface GatewayBalancerProps
 /** An internal Network Load Balancer that ends TLS, and is the only way to the tasks. */
 export class GatewayBalancer extends Construct {
   readonly loadBalancer: elb.NetworkLoadBalancer;
-  /** Has no inbound rule. */
+  /** The load balancer's group. It admits nobody until the user adds a rule. */
   readonly securityGroup: ec2.SecurityGroup;
-  /** Every target group has the same tasks and health check. */
+  /** Stands for all three target groups in alarms. They have the same tasks and health check. */
   readonly openwireTargets: elb.NetworkTargetGroup;
 
   constructor(scope: Construct, id: string, props: GatewayBalancerProps) {

@@ -27,9 +27,16 @@ export interface GatewayServiceProps {
    * @default - the load balancer's own name, with a warning
    */
   readonly domainName?: string;
-  /** Gets an alias record for `domainName`. @default - you create the record */
+  /**
+   * The zone in which to create an alias record for `domainName`.
+   * @default - you create the record
+   */
   readonly hostedZone?: IHostedZone;
-  /** They need a route to AWS's APIs and to the images. @default - a private subnet in each zone */
+  /**
+   * The subnets of the tasks and the load balancer. They need a route to AWS's APIs and to the
+   * container images.
+   * @default - a private subnet in each zone
+   */
   readonly vpcSubnets?: SubnetSelection;
   /** Makes commits atomic, with a DynamoDB table. @default true */
   readonly atomicCommits?: boolean;
@@ -55,8 +62,14 @@ export interface GatewayServiceProps {
   readonly memoryLimitMiB?: number;
   /** An ECS cluster in `vpc`. @default - a new cluster */
   readonly cluster?: ICluster;
-  /** Runs the gateway. It needs Node.js 24 for x86-64. @default - `node:24-slim` from ECR Public */
+  /**
+   * The image that runs the gateway. It needs Node.js 24 for x86-64.
+   * @default - `node:24-slim` from ECR Public
+   */
   readonly nodeImage?: ContainerImage;
-  /** Downloads the gateway. It needs `sh` and `aws`, as root. @default - from ECR Public */
+  /**
+   * The image that downloads the gateway. It needs `sh` and `aws`, and must run as root.
+   * @default - the AWS CLI's image from ECR Public
+   */
   readonly awsCliImage?: ContainerImage;
 }

@@ -77,7 +77,7 @@ function addDownload(
     // The CLI writes to its home folder, and the root file system is read-only.
     `HOME=/tmp aws s3 cp "$1" ${bundleFile} --only-show-errors`,
     `chmod 644 ${bundleFile}`,
-    // Fargate gives a volume to root, and the gateway pages slow subscribers' backlogs to this one.
+    // Fargate's volumes belong to root, and the gateway writes slow subscribers' backlogs to /tmp.
     "chmod 1777 /tmp",
   ].join(" && ");
   return task.addContainer("download", {
@@ -101,8 +101,8 @@ function mountVolumes(
 }
 
 /**
- * Covers the settings that a running consumer cannot follow, so that a change replaces the tasks.
- * The gateway follows all others without closing a connection.
+ * Hashes the settings that a running consumer cannot follow, so that changing one replaces the
+ * tasks. The gateway follows all other settings without closing a connection.
  */
 function hashFixedSettings(stack: Stack, { config }: Topology): string {
   const policies = (config.destinationPolicies ?? []).map((policy) => ({

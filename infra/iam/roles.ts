@@ -204,7 +204,7 @@ export function getDeploymentPermissions(topology: Topology): readonly Permissio
       actions: ["sqs:GetQueueAttributes"],
       resources: [getAllQueuesArnPattern(local), ...listHomeGuardArns(topology)],
     },
-    // A tag of the control queue can override a refusal.
+    // A tag on the control queue can force a rollback that the deployment checks have refused.
     { actions: ["sqs:ListQueueTags"], resources: [...queues, local.queueArn(local.controlQueue)] },
     { actions: ["sns:ListTagsForResource"], resources: [getTopicArnPattern(local)] },
     {

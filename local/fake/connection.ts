@@ -56,7 +56,7 @@ export function createFakeConnection(settings: FakeConnectionOptions): FakeClien
   const onProblem = guardProblemListener((problem) => {
     problems.push(problem);
     if (settings.onProblem) return settings.onProblem(problem);
-    // A test often causes other problems on purpose, but rarely this one.
+    // An unknown option is printed, because a test rarely passes one on purpose.
     if ((problem as SpanMqError).code === "UNKNOWN_OPTION") printProblem(problem);
   });
   const checkOptions = createOptionChecker(onProblem);

@@ -1,4 +1,5 @@
-// The rules of SQS and SNS for one message. Where AWS accepts more than it documents, so do these.
+// The checks that SQS and SNS apply to one message. They allow what AWS accepts in practice, even
+// where its documentation is stricter.
 
 import { maxAttributes } from "../../core/message/wire/attributes.ts";
 import { isXmlLegal } from "../../core/message/wire/text.ts";

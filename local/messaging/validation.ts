@@ -15,7 +15,7 @@ type SendRequest = MessageFields & {
 
 type Form = Readonly<Record<string, string>>;
 
-/** fauxqs fails an entry with this body, and still applies its rules for the whole batch. */
+/** Replaces an invalid entry's body, so that fauxqs fails that entry and still checks the batch. */
 const refusedBody = "\0";
 
 /**
@@ -85,7 +85,10 @@ function findPublishRefusal(form: Form | undefined): Refusal | undefined {
   return undefined;
 }
 
-/** Splits the keys `<prefix><index>.<field>` of a form into one form for each index. */
+/**
+ * Reads a list from a form-encoded SNS request. For the prefix `a.`, the keys `a.1.Id` and `a.2.Id`
+ * become two objects with the key `Id`.
+ */
 function splitList(form: Form, prefix: string): Form[] {
   const elements = new Map<string, Record<string, string>>();
   for (const [key, value] of Object.entries(form)) {

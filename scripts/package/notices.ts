@@ -70,7 +70,7 @@ async function describeDeclaredLicence(
   if (id === "MIT-0") return notice; // MIT-0 does not require its text to be included.
   if (id === "MIT")
     return `${notice}\n\n${await readFile(new URL("mit-licence.txt", import.meta.url), "utf8")}`;
-  // SpanMQ has the same licence.
+  // SpanMQ's own LICENSE file has the Apache-2.0 text.
   if (id === "Apache-2.0")
     return `${notice}\n\n${await readFile(new URL("../../LICENSE", import.meta.url), "utf8")}`;
   throw new Error(`${name} has no licence file, so it cannot be bundled. Move it to dependencies.`);

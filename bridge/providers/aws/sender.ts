@@ -35,7 +35,7 @@ export interface SenderOptions {
   readonly fifoTarget?: JmsBridge["fifoTarget"];
   /** Throwing rejects the message. */
   encode(message: Message): WireMessage;
-  /** Asked for each batch. It finds one if the target is a broker that has `largeMessages` now. */
+  /** Called for each batch. Returns an uploader if the target broker has `largeMessages` now. */
   findUploader?(): Promise<Uploader | undefined>;
   send(messages: readonly OutgoingMessage[]): Promise<readonly SendResult[]>;
   close?(): void;

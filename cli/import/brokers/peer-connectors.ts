@@ -1,8 +1,8 @@
 import type { Draft, DraftBroker, Settings } from "../draft/draft.ts";
 
-/** The line that connects one network of ActiveMQ brokers to a gateway. */
+/** The `<networkConnector>` that connects one network of ActiveMQ brokers to a gateway. */
 export interface PeerConnector {
-  /** The broker whose `activemq.xml` gets the line. */
+  /** The broker whose `activemq.xml` gets the connector. */
   readonly broker: string;
   readonly xml: string;
   /** What must change in the old brokers' other connectors. */
@@ -14,7 +14,10 @@ interface Link {
   readonly settings: Settings;
 }
 
-/** A second route would duplicate messages, so each network gets one line, at its central broker. */
+/**
+ * Suggests one connector for each network, at its central broker. A second route would duplicate
+ * messages.
+ */
 export function suggestPeerConnectors({ brokers }: Draft): PeerConnector[] {
   const links = brokers.flatMap(listLinks);
   const neighbours = new Map(brokers.map(({ name }): [string, string[]] => [name, []]));
@@ -37,7 +40,8 @@ export function suggestPeerConnectors({ brokers }: Draft): PeerConnector[] {
     const keepsSelectors = own.some(({ settings }) => settings.conduitSubscriptions === false);
     const attributes = [
       'name="spanmq" uri="static:(ssl://GATEWAY:61617)" duplex="true"',
-      // A backlog can come from one far broker, wait at another, and return before it crosses.
+      // A message can travel from one distant broker to this one, on to another, and back here,
+      // before its hop to SpanMQ.
       `networkTTL="${3 * farthest + 1}"`,
       ...(keepsSelectors ? ['conduitSubscriptions="false"'] : []),
       'userName="USER" password="PASSWORD"',
@@ -62,7 +66,7 @@ function countHops(start: string, neighbours: ReadonlyMap<string, string[]>): Ma
   return hops;
 }
 
-/** A connector that leads away from the centre counts the hop from SpanMQ too. */
+/** Advises on a connector whose TTL is too low for SpanMQ's traffic, which takes one more hop. */
 function checkTtl(
   { ends: [from, to], settings }: Link,
   hops: ReadonlyMap<string, number>,

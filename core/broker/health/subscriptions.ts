@@ -18,11 +18,13 @@ export interface SubscriptionWatchPorts {
   listSubscriptions(topicArn?: string): AsyncIterable<ConfirmedSubscription>;
 }
 
-/** SNS allows 30 listings per second. Beyond this many, the topics take turns. */
+/**
+ * SNS allows 30 listings per second. With more subscriptions than this, their checks take turns.
+ */
 const maxListingsPerTick = 10;
 const tickMs = 60_000;
 const dayMs = 24 * 3_600_000;
-/** How long a denied listing counts as a fault, after another account last allowed it. */
+/** For this long after another account last allowed a topic's listing, a denial is a fault. */
 const accessMemoryMs = 14 * dayMs;
 /** A fault with this grace never becomes lasting, so it raises no alarm. */
 const endlessGraceMs = 36_500 * dayMs;
@@ -84,7 +86,10 @@ export async function listIncompleteChecks(
     .map(({ what, resource, error }) => ({ what, resource, error }));
 }
 
-/** Returns those whose turn it is, those that the account lacks, and some that failed recently. */
+/**
+ * Returns the subscriptions to check at this tick: those whose turn it is, those missing from the
+ * account's listing, and some that failed recently.
+ */
 async function chooseDue(
   ports: SubscriptionWatchPorts,
   watched: readonly WatchedSubscription[],
@@ -116,8 +121,9 @@ async function checkSubscription(
 }
 
 /**
- * The owner of the topic need not allow its listing. A topic that is created again loses its
- * policy, however, so a lease records that the listing was allowed, and a later denial is a fault.
+ * Checks a subscription to another account's topic, whose owner need not allow its listing. A lease
+ * records each period in which the listing was allowed. A later denial is then a fault, because a
+ * topic loses its policy and its subscriptions when it is deleted and created again.
  */
 async function checkInOtherAccount(
   { stateStore, listSubscriptions }: SubscriptionWatchPorts,

@@ -33,7 +33,8 @@ export async function findReplacementRejection(
     from === broker ? records.get(link)?.ranSince !== undefined : heard.has(link);
 
   for (const old of leaving.filter(mayHaveRun)) {
-    // A rollback deletes the link that it added, and an unused spare link must not prevent that.
+    // A rollback deletes a link without marking it `removed`. Only a new alternative blocks that,
+    // and not a spare link that never started.
     const isMarked = connectors.some(({ link }) => link === old.link);
     const pending = listAlternativeLinks(old, connectors).find(isMarked ? isPending : isNew);
     if (!pending) continue;

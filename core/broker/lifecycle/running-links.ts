@@ -61,8 +61,8 @@ export async function listDeletedStoppedLinks(
  * The sending end of a `removed` link may be deleted once the receiver has confirmed the stop or is
  * unreachable. After the deletion, nothing could notify the receiver.
  *
- * A rollback cannot mark a link `removed`, so a stop command also counts. It needs no confirmation,
- * because the rollback may already have taken the permission to send probes.
+ * A rollback cannot mark a link `removed`, so a stop command also counts. That stop needs no
+ * confirmation, because the rollback may already have revoked the permission to send probes.
  */
 function findSenderBlocker(
   { removed = false }: NetworkConnector,

@@ -146,7 +146,9 @@ async function findLateSends(
   return { running, left: await findNonEmptyQueues(ports, [...unread]) };
 }
 
-/** Lists the undeclared queues that dispatch may fill until the update, and nothing reads after it. */
+/**
+ * Lists the undeclared queues that dispatch may fill until the update, and nothing reads after it.
+ */
 async function listAbandonedQueues(
   ports: UpdatePorts,
   before: BrokerConfig,

@@ -39,7 +39,7 @@ export function applyEditionPolicy(file: NetworkFile, input: NetworkInput): Netw
   };
 }
 
-/** Describes each of these defaults that the file does not override everywhere. */
+/** Describes each of the edition's policy defaults that would change something in this file. */
 export function listPolicyChanges(input: NetworkInput): string[] {
   const shared = input.defaults?.policy;
   const entries = [input.defaults, ...Object.values(input.brokers)].flatMap(
@@ -76,7 +76,7 @@ function completeStrategy<Policy extends { readonly deadLetterStrategy?: Strateg
   return { ...policy, deadLetterStrategy: { [name]: strategy } };
 }
 
-/** Returns the name of the policy's strategy, if that omits `processNonPersistent`. */
+/** Returns the name of the policy's dead-letter strategy, if it omits `processNonPersistent`. */
 function findIncompleteStrategy(
   written: WrittenPolicy,
 ): (typeof retainingStrategies)[number] | undefined {

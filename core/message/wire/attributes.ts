@@ -33,7 +33,9 @@ export function readTextAttribute(attributes: NativeAttributes, name: string): s
   return attribute?.type === "String" ? attribute.value : undefined;
 }
 
-/** AWS rejects a whole message for one reserved name, bad type, empty value or illegal character. */
+/**
+ * AWS rejects a whole message for one reserved name, bad type, empty value or illegal character.
+ */
 export function canBeNative(name: string, { type, value }: NativeAttribute): boolean {
   const isLegalName =
     name.length <= 256 &&

@@ -38,7 +38,7 @@ export interface Source extends Terminus {
   readonly isBrowser: boolean;
   readonly selector?: string;
   readonly noLocal?: boolean;
-  /** For a delivery that the client gives no outcome. */
+  /** The outcome of a delivery for which the client gives none. */
   readonly defaultOutcome?: Outcome | undefined;
 }
 

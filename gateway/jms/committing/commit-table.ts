@@ -26,21 +26,23 @@ import { Sweeper } from "./sweeper.ts";
 
 type WriteResult =
   | { readonly status: "stored"; readonly commit: GatewayCommit; readonly outputs: Outgoing[] }
-  /** Earlier commits have consumed every input, and have made the sends. */
+  /** Earlier commits have consumed every input, so this commit sends nothing. */
   | { readonly status: "repeated" }
-  /** Neither a success nor a rollback would be certain to be true. */
+  /** The write is in doubt, or only some inputs were repeats. The client must get no answer. */
   | { readonly status: "unanswered"; readonly error: Error };
 
 /** The part of a prefetcher that receives messages from the client library. */
 interface Intake<Verdict> {
   handle(received: SpanMqMessage): Promise<Verdict>;
-  /** Learns of a receive that was no delivery. */
+  /** Called for a message that returns to its queue without having reached `handle`. */
   onUnhandled(received: SpanMqMessage): void;
 }
 
 /**
- * Makes commits atomic. One DynamoDB transaction stores a commit's outputs and a marker for each
- * input. The outputs have deduplication ids, so any process can send them, and more than once.
+ * Makes commits atomic. A commit's inputs are the messages that it consumes, and its outputs are
+ * those that it sends. One DynamoDB transaction stores the outputs and, for each input, a marker
+ * row that records its consumption. The outputs have deduplication ids, so any process can send
+ * them, and more than once.
  *
  * Crash window: if the gateway dies after that write, the gateway that receives an input again
  * sends the outputs and deletes the input. A sweep sends them too.
@@ -52,7 +54,10 @@ export class CommitTable {
   readonly #context: ConnectionContext;
   readonly #outbox: CommitOutbox;
   readonly #counters: Required<GatewayCounters>;
-  /** Ordinary subscriptions and temporary destinations end with the gateway, and need no marker. */
+  /**
+   * Omits the messages of non-durable subscriptions and temporary destinations. They do not outlive
+   * the gateway, so they need no marker.
+   */
   readonly #markerKeys = new WeakMap<Message, string>();
   readonly #cleanUps = new TaskSet();
   readonly #reportRepeat: (text: string) => void;
@@ -91,8 +96,9 @@ export class CommitTable {
   }
 
   /**
-   * Returns a handler that acknowledges the messages which a commit has consumed, unseen. It reads
-   * the marker of every message, because a duplicate can look like a first receive.
+   * Returns a handler that acknowledges an already committed message, and passes any other to
+   * `intake`. It reads the marker of every message, because a duplicate can look like a first
+   * receive.
    */
   skipCommitted<Verdict>(
     intake: Intake<Verdict>,
@@ -113,7 +119,7 @@ export class CommitTable {
     };
   }
 
-  /** Decides a commit. It rejects only if nothing was written, so that the commit can roll back. */
+  /** Stores a commit. Rejects only if nothing was written, so the caller can then roll back. */
   async write(
     inputs: readonly Message[],
     messages: readonly Outgoing[],
@@ -137,7 +143,10 @@ export class CommitTable {
     return { status: "stored", commit, outputs };
   }
 
-  /** Removes the outputs from the table in the background, or leaves them to a sweep after a failure. */
+  /**
+   * Removes the outputs from the table in the background, or leaves them to a sweep after a
+   * failure.
+   */
   finish(commit: GatewayCommit, failure: unknown): void {
     const { pending } = commit;
     const { onProblem } = this.#context;
@@ -159,7 +168,10 @@ export class CommitTable {
     return { key, pending: { network, broker, scope: "gateway", messageId, committedAt, outputs } };
   }
 
-  /** After a rollback, an OpenWire client would redeliver the consumed inputs from its memory. */
+  /**
+   * Decides the result of a commit whose inputs already have markers. It never rolls back, because
+   * an OpenWire client would then redeliver the consumed inputs from its memory.
+   */
   #judgeRepeat(
     inputs: readonly Message[],
     failedWrites: readonly number[],
@@ -178,7 +190,10 @@ export class CommitTable {
     return { status: "repeated" };
   }
 
-  /** Returns false if no commit has consumed the message. Its FIFO group waits for the sends. */
+  /**
+   * Sends the pending outputs of the commit that consumed the message, or returns false if there is
+   * no such commit. It waits for the sends, so that the message's FIFO group stays in order.
+   */
   async #finishEarlierCommit(
     markerKey: string,
     { id, destination }: SpanMqMessage,
@@ -202,8 +217,9 @@ export class CommitTable {
 }
 
 /**
- * A queue's message has the key that `transactional` gives it. Each subscription of each broker gets
- * its own copy, so it has its own key. The keys are stored, so their formula must not change.
+ * Returns the key of a message's marker, if it needs one. A queue's message has the same key as in
+ * `transactional`. Each subscription at each broker gets its own copy of a topic message, so each
+ * has its own key. The keys are stored, so their formula must not change.
  */
 function findMarkerKey(
   { config }: ConnectionContext,
@@ -216,7 +232,10 @@ function findMarkerKey(
   return identify(message, scope.join(" ")).key;
 }
 
-/** A cancelled transaction proves nothing, because an earlier attempt can be the cause. */
+/**
+ * Whether the error proves that nothing was written. A cancelled DynamoDB transaction does not,
+ * because it may have conflicted with an earlier attempt of the same write.
+ */
 function isCertain({ code, cause }: SpanMqError): boolean {
   if (code === "TRANSACTION_REFUSED") return true;
   const isCancelled = (cause as Error | undefined)?.name === "TransactionCanceledException";

@@ -18,7 +18,8 @@ import type { Outgoing } from "../sending/outgoing.ts";
 
 /**
  * Gives each message a deduplication id, and moves large bodies to S3. Throws for anything that a
- * send would refuse, because the commit cannot be undone. If it rolls back, an upload only expires.
+ * send would refuse, because a stored commit cannot be undone. After a rollback, an uploaded body
+ * stays in S3 until it expires.
  */
 export function prepareOutputs(
   context: ConnectionContext,
@@ -42,7 +43,7 @@ function identifyOutput(
     );
   const options = {
     ...(destination.kind.endsWith("topic") ? withPublisher(given, connectionId) : given),
-    // An existing id also stands for the client's own repeats of the message.
+    // An existing id is kept, so that the broker also drops the client's own resends.
     deduplicationId: given.deduplicationId ?? randomUUID(),
   };
   checkMessage(context, destination, body, options);

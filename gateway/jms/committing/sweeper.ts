@@ -2,13 +2,18 @@ import { type CommitOutbox, sleep, sweep } from "../../../client/internal.ts";
 
 /** The time between sweeps, and the age at which a commit is overdue. */
 const intervalMs = 20_000;
-/** A missing grant can leave any number of commits pending, and each sweep retries them all. */
+/**
+ * The back-off for each commit whose sends were refused. A missing grant can leave any number of
+ * commits pending, and each sweep retries them all.
+ */
 const intervalPerRefusalMs = 100;
 const maxIntervalMs = 3_600_000;
 
-/** Sends the outputs that any gateway left in the table. A sweep reports those that it cannot send. */
+/**
+ * Sends the outputs that any gateway left in the table. A sweep reports those that it cannot send.
+ */
 export class Sweeper {
-  /** The commits that the last sweep left unsent. */
+  /** The number of commits that the last sweep left unsent. */
   overdueCount = 0;
   readonly #outbox: CommitOutbox;
   readonly #stopping = new AbortController();

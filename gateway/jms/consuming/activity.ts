@@ -5,7 +5,9 @@ import {
 } from "../../../core/presence/activity.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 
-/** Describes the prefetchers that one of the gateway's consumers serves, for its heartbeat. */
+/**
+ * Returns the clients and the longest stall of these prefetchers, for a heartbeat to the broker.
+ */
 export function describeActivity(
   prefetchers: readonly Prefetcher[],
   stallAfterMs: number,

@@ -162,7 +162,7 @@ export class Backlog {
   }
 }
 
-/** A backlog keeps the record too, whose body is a second copy unless it is text. */
+/** Estimates the memory of a message and its record, which share only a text body. */
 export function estimateBytes({ record, message }: Pick<Delivery, "record" | "message">): number {
   const bodyBytes = message.body.type === "text" ? 0 : record.body.length;
   const attributes = Object.values(record.attributes);

@@ -9,25 +9,27 @@ const maxGroupKeyLength = 200;
 /** A reader, and the messages that it holds. */
 export interface Competitor extends Holding {
   readonly reader: Reader;
-  /** Stands for the reader as the owner of a group, without keeping it in memory. */
+  /** A token that groups keep instead of their owner, so that a closed reader can be freed. */
   readonly ownership: { isCurrent: boolean };
 }
 
 /**
- * The readers at this gateway that compete for the same messages. It chooses between them as
- * ActiveMQ does: the exclusive consumer, then the group's owner, then by priority, and then in turn.
+ * Chooses between the readers at this gateway that compete for the same messages. As in ActiveMQ,
+ * the exclusive consumer comes first, and then the group's owner. Other readers go by priority, and
+ * take turns within one priority.
  *
  * Each priority and each exclusive consumer of a queue has its own prefetcher, because the broker
- * must know them. They share one of these, so it does not matter which of them receives a message.
+ * must know them. Those prefetchers share one instance, so it does not matter which of them
+ * receives a message.
  */
 export class Competitors {
-  /** Each delivers the waiting messages of one prefetcher. */
+  /** For each prefetcher, the function that delivers its waiting messages. */
   readonly dispatchers = new Set<() => void>();
   /** In order of their next turn. */
   readonly #members = new Set<Competitor>();
   /** In order of arrival. */
   readonly #exclusive = new Set<Competitor>();
-  /** Forgets the group that was used longest ago when it is full. */
+  /** Each group's owner. When the map is full, it forgets the least recently used group. */
   readonly #owners = new RecentMap<Competitor["ownership"]>();
 
   add(reader: Reader): Competitor {

@@ -9,7 +9,10 @@ export interface Rejection {
   /** The class of the client's exception, or its error condition. */
   readonly name?: string | undefined;
   readonly message: string;
-  /** Set if the client applied its redelivery limit. On arrival, it judges by the count alone. */
+  /**
+   * Set if the client applied its redelivery limit. `on-arrival` means that the delivery count
+   * alone was too high, so the application did not see this delivery.
+   */
   readonly limit?: "on-arrival" | "after-failure";
 }
 
@@ -29,14 +32,16 @@ export interface HeldMessage {
   /** Call it once for each delivery. `released` offers the message to the consumers again. */
   settle(outcome: Outcome): void;
   /**
-   * Like `settle("accepted")`, for an outcome that nobody waits for, so that deletes share calls.
+   * Like `settle("accepted")`, but may delay the delete so that SQS gets it in a batch. Use it only
+   * if no client waits for the delete.
    *
-   * @param defersDelete Applies this to a group's message too. The next one then does not wait.
+   * @param defersDelete Also delays the delete of a message with a group. The group's next message
+   * then does not wait for that delete.
    */
   acceptSoon(defersDelete?: boolean): void;
 }
 
-/** Marks a message that an application may have seen. That uses none of its deliveries. */
+/** Marks a message that an application may have seen as redelivered, without counting a failure. */
 export function markRedelivered(held: HeldMessage): void {
   if (held.deliveryCount > 1) return;
   held.deliveryCount = 2;
@@ -54,9 +59,9 @@ export interface Reader {
   readonly credit: number;
   readonly priority?: number;
   readonly isExclusive?: boolean;
-  /** Whether its client has been told that it is open. */
+  /** Whether the client has been told that the consumer is open. */
   readonly hasOpened?: boolean;
-  /** It may acknowledge only after many messages, however long they take to arrive. */
+  /** Whether the client may acknowledge only after many messages, however slowly they arrive. */
   readonly acknowledgesInBatches?: boolean | undefined;
   /** Set if its selector only lists correlation ids. */
   readonly correlationIds?: readonly string[] | undefined;

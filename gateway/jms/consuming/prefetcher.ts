@@ -37,9 +37,9 @@ export interface PrefetcherOptions {
   readonly config?: Pick<BrokerConfig, "destinationPolicies">;
   /** Shared with the other prefetchers of its queue. */
   readonly competitors?: Competitors | undefined;
-  /** The broker chose its reader, so it passes no message to those of other prefetchers. */
+  /** The broker chose the reader for these messages, so other prefetchers' readers get none. */
   readonly hasPrivateQueue?: boolean;
-  /** The client library passes it one message of a group at a time. */
+  /** Whether the client library hands over only one message of a group at a time. */
   readonly ordersGroups?: boolean;
   readonly stalls?: StallWatch | undefined;
   readonly onNewGroup?: ((destination: Destination) => void) | undefined;
@@ -50,9 +50,10 @@ export interface PrefetcherOptions {
 }
 
 /**
- * Passes the messages of one client consumer to its readers, within their credit. Each
- * message is a handler call that lasts until a client settles it. The client library therefore
- * extends its visibility, applies the redelivery policy and tells the standby.
+ * Passes the messages of one consumer of the client library to its readers, within their credit. A
+ * reader is a consumer of a gateway's client. Each message is a handler call that lasts until a
+ * client settles it. The client library therefore extends its visibility, applies the redelivery
+ * policy and tells the standby.
  */
 export class Prefetcher implements FlowControl {
   readonly progress = new ProgressTracker();
@@ -137,7 +138,7 @@ export class Prefetcher implements FlowControl {
     this.#readers.delete(reader);
     this.#competitors.remove(competitor);
     if (this.#readers.size === 0) this.#options.onUnused();
-    // Messages may have waited for it as their exclusive consumer or their group's owner.
+    // Messages may have waited for this reader, as the exclusive consumer or their group's owner.
     this.dispatch();
   }
 
@@ -254,7 +255,7 @@ export class Prefetcher implements FlowControl {
       }
       this.#waiting.splice(index, 1);
       if (!taker) entry.finish(undefined);
-      // The client library dead-letters it when it receives it again.
+      // The client library dead-letters an expired message at its next receive.
       else if (isExpired(entry.message, Date.now())) this.#giveBack(entry);
       else this.#deliver(entry, taker);
       ready = this.#listReady();
@@ -267,7 +268,7 @@ export class Prefetcher implements FlowControl {
   #chooseTaker(message: Message, ready: readonly Competitor[]): Competitor | undefined {
     const owner = this.#competitors.findOwner(message);
     const takers = ready.filter((next) => (owner ? next === owner : wants(next.reader, message)));
-    // The message is in memory already, so a spent budget only decides whose turn it is.
+    // The message is already in memory, so a spent memory budget only affects who gets it.
     return takers.find((taker) => this.#hasRoom(taker)) ?? takers[0];
   }
 
@@ -297,7 +298,10 @@ export class Prefetcher implements FlowControl {
     else this.#refuse(entry);
   }
 
-  /** A client that allows no redelivery must not reject a message because of the gateway's guess. */
+  /**
+   * Dead-letters a refused message. If the client refused it only for a guessed delivery count,
+   * offers it again with a count of 1.
+   */
   #refuse(entry: Entry): void {
     if (entry.isGuess && entry.rejection?.limit === "on-arrival")
       this.#offer(Object.assign(entry, { deliveryCount: 1, isGuess: false, rejection: undefined }));
@@ -307,7 +311,7 @@ export class Prefetcher implements FlowControl {
   #leaveHolder(entry: Entry): void {
     const { holder } = entry;
     if (!holder) return;
-    // No flow frame need follow, because the reader still has its credit.
+    // The reader may now have room again. It still has credit, so no flow frame would trigger this.
     if (!this.#hasRoom(holder)) queueMicrotask(() => this.dispatch());
     entry.holder = undefined;
     this.#unsettled.delete(entry);
@@ -325,7 +329,7 @@ export class Prefetcher implements FlowControl {
   #fail(entry: Entry): void {
     const { subscription = "", config } = this.#options;
     const next = { deliveryCount: entry.deliveryCount + 1, isGuess: false };
-    // The first redelivery has no delay, so a temporary destination can keep its order.
+    // The first redelivery has no delay, so it can happen in memory, which keeps the order.
     if (this.#options.isTemporary && entry.deliveryCount === 1) {
       this.#offer(Object.assign(entry, next));
       return;
@@ -363,7 +367,7 @@ export class Prefetcher implements FlowControl {
     return candidates.filter((candidate) => candidate.reader.credit > 0 && !isFull(candidate));
   }
 
-  /** Its own readers get nothing while another prefetcher's reader is exclusive. */
+  /** Lists the readers to fetch for. An exclusive reader replaces the prefetcher's own readers. */
   #listServed(): Competitor[] {
     const own = [...this.#readers.values()];
     const exclusive = !this.#options.hasPrivateQueue && this.#competitors.findExclusive();

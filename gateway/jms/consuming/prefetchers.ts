@@ -59,7 +59,7 @@ export interface PrefetcherRequest {
   readonly user?: string | undefined;
   /** A feed would hide the name and selector of an ActiveMQ peer's subscriber from the broker. */
   readonly peerName?: string | undefined;
-  /** Starts the connection's id, so that a peer's next link can tell whose consumer it is. */
+  /** A prefix for the connection id, by which a peer's next link recognises its own consumers. */
   readonly peerLink?: string | undefined;
 }
 
@@ -136,7 +136,7 @@ export class Prefetchers {
     return running;
   }
 
-  /** Lists the messages that its consumers have taken from their queues, and not yet settled. */
+  /** Lists the messages that this gateway has received from SQS, and that no client has settled. */
   listHeld(): HeldMessage[] {
     return [...this.#running.values(), ...this.#closingBySubject.values()].flatMap(
       ({ prefetcher }) => prefetcher.listHeld(),
@@ -195,7 +195,10 @@ export class Prefetchers {
     return Boolean(spec.exclusive || spec.ownsGroups);
   }
 
-  /** The broker chooses between consumers that have selectors, or whose queue has owners by policy. */
+  /**
+   * Returns the `Competitors` that the queue's prefetchers share. Returns nothing if the broker
+   * chooses the consumer instead, as it does for topics, selectors, peers and ownership policies.
+   */
   #shareCompetitors(subject: string, request: PrefetcherRequest): Competitors | undefined {
     const { destination, selector, peerName } = request;
     const readsWholeQueue =
@@ -279,7 +282,7 @@ export class Prefetchers {
         await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
       else await subscribe();
-      // A peer opens its next consumers when the broker has taken this one.
+      // A peer opens only a few consumers at once, so each waits until the broker has processed it.
       if (request.peerName) await registry.waitUntilProcessed(stopping.signal);
       const outranksOthers = !request.peerName && (request.exclusive || request.priority > 0);
       if (mode !== "correlation-ids")

@@ -1,4 +1,4 @@
-// Words and recognises the problems that a prefetcher reports.
+// Creates and recognises the errors that a prefetcher reports.
 
 import { SpanMqError, type SpanMqMessage } from "../../../client/index.ts";
 import { describeFailure } from "../../../core/error-text.ts";

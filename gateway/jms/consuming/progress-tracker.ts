@@ -5,7 +5,7 @@ import { isFull } from "./holding.ts";
 interface Progress {
   /** In order of delivery. Never empty. */
   readonly held: Set<HeldMessage>;
-  /** When the first of them became the first. Until then, it may have waited for its turn. */
+  /** When the first message in `held` reached that position. Its earlier wait does not count. */
   firstSince: number;
   /** When the reader last acknowledged any message, or else began to hold one. */
   activeAt: number;
@@ -47,7 +47,11 @@ export class ProgressTracker {
     progress.firstSince = progress.activeAt;
   }
 
-  /** @param readers The open readers. The stall blocks the consumer if none of them is active. */
+  /**
+   * Returns the longest stall that has lasted `stallAfterMs`, if any.
+   *
+   * @param readers The open readers. `isBlocked` is set only if all of them have stalled.
+   */
   findStall(readers: readonly Reader[], stallAfterMs: number): Stall | undefined {
     const now = Date.now();
     const stalled = new Map(
@@ -74,7 +78,7 @@ function getFirst({ held }: Progress): HeldMessage {
   return held.values().next().value as HeldMessage;
 }
 
-/** On a quiet topic, such a reader holds handled messages for any length of time. */
+/** A reader that acknowledges in batches can hold handled messages for ever on a quiet topic. */
 function mayBeFillingBatch({ acknowledgesInBatches, credit }: Reader, count: number): boolean {
   return acknowledgesInBatches === true && credit > 0 && !isFull({ count, bytes: 0 });
 }

@@ -2,17 +2,23 @@ import type { SpanMqMessage } from "../../../client/index.ts";
 import type { ReaderObserver } from "./held-message.ts";
 import type { Entry } from "./verdicts.ts";
 
-/** A queue message that no reader has credit for goes back, so that other consumers can have it. */
+/** How long a queue's message waits for credit. It then returns to SQS, for other consumers. */
 const maxWaitMs = 5_000;
-/** The gateway would only fetch it again while its group's owner is busy, so it waits longer. */
+/**
+ * The wait for a group's busy owner is longer, because the gateway would fetch the message again.
+ */
 const maxOwnerWaitMs = 30_000;
-/** One that no reader wants goes back sooner. Camel replaces its consumer well within this time. */
+/**
+ * The wait of a message that no reader wants. Camel replaces its consumer well within this time.
+ */
 const maxUnwantedMs = 2_000;
-/** It may well come back to this gateway, so it stays hidden a second longer each time. */
+/**
+ * An unwanted message often comes back, so it stays hidden a second longer each time, up to this.
+ */
 const maxUnwantedDelayMs = 30_000;
 /** A late reply may never find a consumer, so it is checked less often. */
 const maxLateReplyDelayMs = 900_000;
-/** One that has been received this often has found no other consumer for about a minute. */
+/** After this many receives, an unwanted message has found no consumer for about a minute. */
 const stuckReceiveCount = 10;
 
 /** What keeps a message in its prefetcher. */
@@ -25,7 +31,7 @@ interface ReturnOptions {
   onStuck?: ((received: SpanMqMessage) => void) | undefined;
 }
 
-/** Returns the messages that have waited too long for a reader. */
+/** Gives messages back to SQS when they have waited too long for a reader. */
 export class Returns {
   readonly #options: ReturnOptions;
   #hasReportedStuck = false;

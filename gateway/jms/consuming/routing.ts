@@ -18,7 +18,7 @@ const queueWaitMs = 5_000;
 interface RoutedConsumer {
   readonly destination: Destination;
   readonly selector: string | undefined;
-  /** It is exclusive, or has a higher priority than the default. */
+  /** Whether the consumer is exclusive, or has a higher priority than the default. */
   readonly outranksOthers?: boolean;
 }
 

@@ -6,7 +6,7 @@ import type { Entry } from "./verdicts.ts";
 /** Crash window: if the gateway dies meanwhile, SQS redelivers the acknowledged message. */
 const maxDeleteDelayMs = 50;
 
-/** Lets the deletes of a prefetcher share calls, if no client waits for them. */
+/** Gathers a prefetcher's deletes into SQS batches, if no client waits for them. */
 export class SharedDeletes {
   readonly #gatherer = new Gatherer(maxDeleteDelayMs);
   readonly #deferred = new WeakSet<SpanMqMessage>();
@@ -17,7 +17,8 @@ export class SharedDeletes {
       this.#gatherer.add(() => finish(undefined));
       return;
     }
-    // The next message of its group may be waiting, so only the client library can hold its delete.
+    // Delaying the handler would delay the group's next message, so the client library delays the
+    // delete instead.
     if (defersDelete) this.#deferred.add(received);
     finish(undefined);
   }

@@ -1,6 +1,9 @@
 /** A long poll returns a waiting message at once, so a queue that is silent this long is empty. */
 const emptyAfterMs = 500;
-/** Readers renew their credit right after a drain. A poll is still open after so short a gap. */
+/**
+ * Readers renew their credit right after a drain. A gap this short does not restart the silence,
+ * because the poll is still open.
+ */
 const maxCreditGapMs = 100;
 
 /** Measures how long a prefetcher has asked for messages without getting one. */

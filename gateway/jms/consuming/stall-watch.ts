@@ -8,9 +8,11 @@ const stallMs = 30_000;
 const checkMs = 5_000;
 
 /**
+ * Warns, once for each destination, of a client that may be waiting for a group's next message.
+ *
  * SQS returns the next message of a FIFO group only after the previous one is deleted, and the
  * client library does the same for a group's owner. An application that waits for a batch before it
- * acknowledges therefore waits for ever. This reports that, once for each destination.
+ * acknowledges therefore waits for ever.
  */
 export class StallWatch {
   readonly #onProblem: (problem: Error) => void;

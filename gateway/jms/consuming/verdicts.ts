@@ -22,7 +22,10 @@ export interface Entry extends HeldMessage {
 
 const unexplained: Rejection = { message: "the consumer rejected the message" };
 
-/** Without a policy, an error would delay the redelivery by a whole visibility timeout. */
+/**
+ * Returns an error only if the destination has a redelivery policy. Without one, an error would
+ * delay the redelivery by a whole visibility timeout.
+ */
 export function toFailureVerdict(
   { message, deliveryCount }: HeldMessage,
   policies: readonly StoredPolicy[] = [],

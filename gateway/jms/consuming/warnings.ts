@@ -4,7 +4,7 @@ import { createWarning } from "../../warning.ts";
 import { RecentMap } from "./recent-map.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-/** Tells the operator where a consumer gets less than ActiveMQ gives it. */
+/** Warns the operator where a consumer behaves differently than it would on ActiveMQ. */
 export class ConsumerWarnings {
   readonly stalls: StallWatch;
   readonly #onProblem: (problem: Error) => void;
@@ -16,7 +16,10 @@ export class ConsumerWarnings {
     this.stalls = new StallWatch(onProblem);
   }
 
-  /** Called when only this gateway chooses a group's owner. SQS keeps a FIFO group together itself. */
+  /**
+   * Warns once that a group's owner is chosen only among this gateway's consumers. A FIFO queue
+   * needs no warning, because SQS keeps its groups together.
+   */
   noteGroup(queue: Destination): void {
     if (this.#hasReportedGroups || queue.kind !== "queue" || isFifo(queue)) return;
     this.#hasReportedGroups = true;
@@ -27,7 +30,7 @@ export class ConsumerWarnings {
     this.#onProblem(createWarning("BEHAVIOUR_DIFFERS", text));
   }
 
-  /** The option has no effect on a queue. */
+  /** Warns once for each topic. `consumer.retroactive` has no meaning for a queue. */
   noteRetroactive(topic: Destination): void {
     const key = toDestinationKey(topic);
     if (!topic.kind.endsWith("topic") || this.#retroactiveTopics.has(key)) return;

@@ -35,7 +35,7 @@ export function canDeduplicate(
   return splitComposite(destination).every((part) => resolvePolicy(policies, part).enableAudit);
 }
 
-/** Returns a function that reports the first destination that cannot obey `_AMQ_DUPL_ID`. */
+/** Returns a function that warns, only once, that a destination ignores `_AMQ_DUPL_ID`. */
 export function createRepeatWarning({
   onProblem,
 }: ConnectionContext): (destination: Destination) => void {

@@ -18,7 +18,7 @@ export function pickJmsOptions(message: Message): GatewaySendOptions {
   });
 }
 
-/** Names the client's connection, and not the gateway's own, for `noLocal` subscribers. */
+/** Records the client's connection, and not the gateway's, as the publisher, for `noLocal`. */
 export function withPublisher(options: GatewaySendOptions, connection: string): GatewaySendOptions {
   return { ...options, [gatewayFields]: { ...options[gatewayFields], connection } };
 }

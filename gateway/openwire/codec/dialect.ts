@@ -1,5 +1,5 @@
-// How the clients for Java, .NET and C++ differ. ActiveMQ passes most bytes on unread, so each
-// client has its own idea of them.
+// How the OpenWire clients for Java, .NET and C++ encode text. ActiveMQ passes most of these bytes
+// on without decoding them, so the clients' encodings differ.
 
 import { isUtf8 } from "node:buffer";
 import type { CommandOf } from "./commands.ts";
@@ -19,7 +19,7 @@ export interface Dialect {
   readonly showsIdText: boolean;
 }
 
-/** It writes a map's values as modified UTF-8, but reads them as standard UTF-8. */
+/** The Java client writes a map's values as modified UTF-8, but reads them as standard UTF-8. */
 export const javaDialect: Dialect = {
   encodeText: encodeJavaText,
   encodeMapText: encodeUtf8,
@@ -29,7 +29,7 @@ export const javaDialect: Dialect = {
   showsIdText: true,
 };
 
-/** It reads only modified UTF-8. */
+/** The .NET client reads only modified UTF-8. */
 const dotnetDialect: Dialect = {
   ...javaDialect,
   encodeMapText: encodeJavaText,
@@ -39,8 +39,9 @@ const dotnetDialect: Dialect = {
 const beyondLatin1 = /[\u0100-\uffff]/;
 
 /**
- * Its strings are bytes, which it does not convert in bodies and values. In a header, it writes each
- * byte as one Latin-1 character, and fails on any other character. Such a header goes as UTF-8 bytes.
+ * The C++ client's strings are bytes, which it does not convert in bodies and values. In a header,
+ * it writes each byte as one Latin-1 character, and fails on reading any other character. The
+ * gateway therefore sends a header with other characters as UTF-8 bytes.
  */
 const cppDialect: Dialect = {
   encodeText: encodeUtf8,
@@ -60,7 +61,7 @@ export function chooseDialect(
   options: Readonly<Record<string, { readonly type: string; readonly value?: unknown }>>,
 ): Dialect {
   if (options.ProviderName?.value === "activemq-cpp") return cppDialect;
-  // The other clients misspell this name.
+  // Only the .NET client spells this option's name correctly.
   return options.MaxInactivityDurationInitialDelay ? dotnetDialect : javaDialect;
 }
 
@@ -69,8 +70,8 @@ const maxDuplicateDeliveries = 7;
 
 /**
  * Whether to redeliver a message that a `failover:` client has refused because it has seen the id.
- * After a reconnection, a transacted .NET or C++ consumer does that until it has rolled back. A real
- * duplicate is refused each time, and ends as a dead letter, as on ActiveMQ.
+ * After a reconnection, a transacted .NET or C++ consumer does that until it has rolled back. A
+ * real duplicate is refused each time, and ends as a dead letter, as on ActiveMQ.
  */
 export function shouldRetryDuplicate(
   { poisonCause }: CommandOf<"MessageAck">,

@@ -17,7 +17,7 @@ export function decodeJavaText(bytes: Buffer): string {
 
   while (index < bytes.length) {
     let unit = bytes[index++] ?? 0;
-    // Two bytes of GBK can start like this, and would pass for one ASCII character.
+    // Text in GBK can contain these overlong sequences, which would decode as an ASCII character.
     if (unit === 0xc1 || (unit === 0xc0 && bytes[index] !== 0x80)) throw notUtf8Error();
     if (unit >> 5 === 0b110) unit = ((unit & 0x1f) << 6) | readContinuation();
     else if (unit >> 4 === 0b1110)

@@ -131,7 +131,7 @@ function writeValue(
   else writer.writeBytes(encodeFixedSize(typed, dialect));
 }
 
-/** An AMQP char can be any code point. */
+/** Whether the client's char type can hold the text. An AMQP char can be any code point. */
 function fitsChar(text: string, { charBytes }: Dialect): boolean {
   return text.length === 1 && text.charCodeAt(0) < 256 ** charBytes;
 }

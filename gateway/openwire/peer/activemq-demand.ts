@@ -9,7 +9,10 @@ const advisoryTopics =
   "ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic";
 const connectionTopic = "ActiveMQ.Advisory.Connection";
 
-/** A queue consumer that closes within this time is polling. Its demand lasts as long again. */
+/**
+ * A queue consumer that closes within this time counts as polling, and is expected to reopen. Its
+ * demand stays for this long after it closes.
+ */
 const pollerMs = 20_000;
 /** The consumers of a lost link count for this long, while ActiveMQ reports them again. */
 const reportMs = 10_000;
@@ -29,7 +32,7 @@ export class ActiveMqDemand {
   readonly #lingering = new Map<string, { readonly demand: Demand; readonly until: number }>();
   #inherited: readonly Demand[] | undefined;
 
-  /** @param earlier That of the connector's lost link. */
+  /** @param earlier The demand that the connector's lost link knew of. */
   constructor(scope: PeerScope, earlier?: ActiveMqDemand) {
     this.#scope = scope;
     const connectionId = `ID:${scope.connection.id}`;
@@ -39,8 +42,9 @@ export class ActiveMqDemand {
   }
 
   /**
-   * ActiveMQ first repeats the advisories of the consumers that exist. It withholds those beyond
-   * the `networkTTL`, so only its connections show that it has a network of its own.
+   * Subscribes to ActiveMQ's advisories, which start with the existing consumers. ActiveMQ
+   * withholds those of consumers beyond the `networkTTL`. Only connection advisories then show that
+   * it is linked to other brokers.
    */
   subscribe(): void {
     const { channel, connector } = this.#scope;
@@ -81,7 +85,7 @@ export class ActiveMqDemand {
   }
 
   onAdvisory({ data, destination, messageId }: WireMessage): void {
-    // ActiveMQ expects no acknowledgement of these.
+    // ActiveMQ expects no acknowledgement of connection advisories.
     if (destination?.name === connectionTopic) {
       if (data?.type === "ConnectionInfo") this.#checkConnection(data.connectionId.value);
       return;
@@ -117,7 +121,7 @@ export class ActiveMqDemand {
   }
 
   #remove({ objectId }: CommandOf<"RemoveInfo">): void {
-    // ActiveMQ does report the end of a consumer that is too far away.
+    // ActiveMQ reports the removal even of a consumer beyond the `networkTTL`.
     if (objectId.type === "ConsumerId") this.#checkConnection(objectId.connectionId);
     const id = JSON.stringify(objectId);
     const known = this.#consumers.get(id);
@@ -130,13 +134,19 @@ export class ActiveMqDemand {
     this.#lingering.set(toFlowKey(demand), { demand, until: Date.now() + durationMs });
   }
 
-  /** The id of a network connector's connection starts with `LOCAL->REMOTE`. */
+  /**
+   * Warns if `networkTTL` is 1 and the connection links ActiveMQ to another broker. The id of a
+   * network connector's connection starts with `LOCAL->REMOTE`.
+   */
   #checkConnection(id = ""): void {
     const { brokerId, connector } = this.#scope;
     if (connector.networkTtl < 2 && id.includes("->") && !id.includes(brokerId)) this.#warnOfTtl(1);
   }
 
-  /** A backlog can come from one far broker, wait at another, and return before it crosses. */
+  /**
+   * Advises three TTL units for each hop, plus one for the hop to SpanMQ. A message can travel from
+   * one distant broker to the peer, on to another distant broker, and back to the peer.
+   */
   #warnOfTtl(hops: number): void {
     this.#scope.warn(
       "it is linked to other ActiveMQ brokers, whose messages and consumers do not reach SpanMQ: " +

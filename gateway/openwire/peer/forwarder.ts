@@ -29,7 +29,9 @@ export class Forwarder implements ConsumerSink {
   #isStopping = false;
   #isOpen = false;
 
-  /** @param owner Replaces the link's connection, for a consumer that can outlast it. */
+  /**
+   * @param owner Owns the consumer instead of the link's connection, so it can outlast the link.
+   */
   constructor(outlet: Outlet, request: ConsumerRequest, owner?: ConnectionScope) {
     this.#outlet = outlet;
     this.#request = request;
@@ -83,7 +85,7 @@ export class Forwarder implements ConsumerSink {
     this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs);
   }
 
-  /** Returns the unanswered messages, and keeps the consumer from ending with its link. */
+  /** Releases the unanswered messages, and keeps the consumer from ending with its link. */
   suspend(): void {
     this.#outlet.scope.connection.receivers.delete(this.#consumer);
     for (const held of this.#unanswered.keys()) this.#consumer.settle(held, "released");

@@ -63,7 +63,7 @@ export class PeerLink {
   readonly #replies: Replies;
   readonly #warnings = new Set<string>();
   #stopWatching: (() => void) | undefined;
-  /** The plan and the virtual destinations' targets depend on the broker's configuration. */
+  /** Set after a deployment, which can change the plan and the virtual destinations' targets. */
   #hasNewConfig = true;
   #plannedFor: Consumers | undefined;
   #current: Plan = { inflows: [], statics: [], outflows: [] };
@@ -173,7 +173,7 @@ export class PeerLink {
     this.#timer = setTimeout(() => void this.#update(), updateIntervalMs);
   }
 
-  /** Planning checks every destination, so a plan is reused. */
+  /** Planning checks every destination, so the plan is reused until the consumers change. */
   #plan(consumers: Consumers): Plan {
     if (isDeepStrictEqual(this.#plannedFor, consumers)) return this.#current;
     const { inflows } = this.#current;
@@ -185,7 +185,10 @@ export class PeerLink {
     return this.#current;
   }
 
-  /** A firewall can reset only ActiveMQ's end of the socket. Another login gets no such right. */
+  /**
+   * Closes this link when its connector connects again with the same login. The old socket can
+   * still look open, because a firewall may have reset only ActiveMQ's end.
+   */
   #yieldTo({ peer }: Channel): void {
     const { connection, channel, warn } = this.#scope;
     if (connection.hasEnded() || peer.user?.username !== connection.rights.username) return;

@@ -12,7 +12,7 @@ import { type Outflow, toFlowKey } from "./plan.ts";
 import { fallbackPriority } from "./scope.ts";
 import { selectAllMessages, selectNewMessages } from "./selectors.ts";
 
-/** The highest that a consumer can have. */
+/** The highest priority that a consumer can have. See `Outflow.role`. */
 const sinkPriority = 127;
 /** Hundreds of new queue consumers at once would poll for their queues, and swamp the broker. */
 const maxOpening = 20;
@@ -20,13 +20,13 @@ const maxOpening = 20;
 interface Running {
   readonly forwarder: Forwarder;
   readonly subscription: DurableKey | undefined;
-  /** A sink stays, because copies can arrive long after their source's last message. */
+  /** A sink never stops, because copies can arrive long after their source's last message. */
   readonly isSink: boolean;
   isWanted: boolean;
   isStopping?: true;
 }
 
-/** The gateway's consumers for ActiveMQ. They and their SQS queues can outlast a lost link. */
+/** The consumers that forward messages to ActiveMQ. They and their queues can outlast a link. */
 export class Outflows {
   readonly #owner: ConnectionScope;
   readonly #running = new Map<string, Running>();
@@ -39,9 +39,10 @@ export class Outflows {
   }
 
   /**
-   * Moves the suspended consumers to the link, and closes those that other gateways left at the
-   * broker. ActiveMQ admits one link for each connector, so none of them is in use. After a crash,
-   * they would otherwise keep their messages for 13 minutes. Call it before `update`. Never rejects.
+   * Moves the suspended consumers to the new link, and closes those that other gateways left at the
+   * broker. ActiveMQ admits one link for each connector, so none of those is in use. After a crash,
+   * they would otherwise keep their messages for 13 minutes. Call it before `update`. Never
+   * rejects.
    */
   async start(outlet: Outlet): Promise<void> {
     const { connection, warn } = outlet.scope;
@@ -54,7 +55,8 @@ export class Outflows {
       if (connection.hasEnded()) return;
       const open = rows.filter(({ value }) => value.client?.name === name && !value.closed);
       const foreign = open.filter(({ value }) => !value.connection.startsWith(this.#owner.id));
-      // Another gateway that served the connector meanwhile has closed all of this one's.
+      // If another gateway has served the connector meanwhile, it has closed this gateway's
+      // consumers.
       isIntact = foreign.length === 0 && open.length > 0;
       const left = isIntact ? [] : open;
       await Promise.all(
@@ -71,7 +73,10 @@ export class Outflows {
     for (const { forwarder } of this.#running.values()) forwarder.resume(outlet);
   }
 
-  /** One that is wanted again while it stops keeps its subscription, and starts at a later update. */
+  /**
+   * Starts and stops consumers to match `outflows`. A consumer that is wanted again while it stops
+   * keeps its subscription, and restarts at a later update.
+   */
   update(outflows: readonly Outflow[]): void {
     const wanted = new Map(outflows.map((outflow) => [toFlowKey(outflow), outflow]));
     for (const [key, running] of this.#running) {
@@ -83,7 +88,7 @@ export class Outflows {
       else if (this.#openingCount < maxOpening) void this.#addQueue(outflow);
   }
 
-  /** Returns a promise if the consumer is new. It resolves when that has opened or failed. */
+  /** Returns a promise only for a new consumer. It resolves once that has opened or failed. */
   add(outflow: Outflow): Promise<void> | undefined {
     const key = toFlowKey(outflow);
     if (this.#running.has(key)) return undefined;
@@ -95,13 +100,16 @@ export class Outflows {
     return forwarder.opened;
   }
 
-  /** A durable subscription keeps its queue anyway, and another gateway may need it at once. */
+  /**
+   * Keeps the open consumers for the connector's next link. Durable subscribers close, because
+   * their queues stay anyway, and another gateway may need them at once.
+   */
   suspend(): void {
     this.#abortUnless(({ forwarder, subscription }) => forwarder.isOpen && !subscription);
     for (const { forwarder } of this.#running.values()) forwarder.suspend();
   }
 
-  /** The durable subscriptions stay, and collect messages until the peer returns. */
+  /** Closes every consumer. Durable subscriptions stay, and collect messages for the peer. */
   abort(): void {
     this.#abortUnless(() => false);
   }

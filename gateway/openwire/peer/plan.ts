@@ -14,8 +14,9 @@ import { dropUncarriedSelectors, warnOfIgnoredSelectors } from "./selectors.ts";
 /** A consumer that the gateway opens in SpanMQ for the peer. */
 export interface Outflow extends Demand {
   /**
-   * By default, it competes with applications for the messages that did not come from a peer. A
-   * `fallback` takes any message that no application wants, and a `sink` takes second copies.
+   * Without a role, the consumer competes with applications for the messages that did not come from
+   * a peer. A `fallback` takes any message that no application wants. A `sink` takes and discards
+   * the duplicates that a virtual destination makes: see `VirtualCopies`.
    */
   readonly role?: "fallback" | "sink";
 }
@@ -36,9 +37,11 @@ export interface Consumers {
 type Action = "send" | "consume";
 
 /**
+ * Decides which destinations are forwarded in each direction.
+ *
  * @param allowsQueue Whether the queue's messages may go to ActiveMQ.
- * @param current The inflows so far. A durable one stays for as long as SpanMQ has its subscription,
- * whatever a deployment changes, because withdrawing it deletes its backlog at ActiveMQ.
+ * @param current The previous plan's inflows. A durable one stays for as long as SpanMQ has its
+ * subscription, whatever a deployment changes. Withdrawing it would delete its backlog at ActiveMQ.
  */
 export function planFlows(
   scope: PeerScope,
@@ -73,7 +76,7 @@ export function toFlowKey({ destination, isDurable, selector, role }: Outflow): 
   return JSON.stringify([toDestinationKey(destination), isDurable, selector, role]);
 }
 
-/** A queue that no application consumes needs only a fallback, which can read its shared queue. */
+/** A queue that no application consumes needs only a fallback, which reads its shared SQS queue. */
 function toOutflows(demand: Demand, applications: readonly Demand[]): Outflow[] {
   if (demand.destination.kind !== "queue") return [demand];
   const outflows: Outflow[] = applications.length > 0 && !demand.isAway ? [demand] : [];
@@ -107,7 +110,7 @@ export function checkAccess(
   return resolved;
 }
 
-/** @param exempt The flows that no obstacle ends. */
+/** @param exempt The flows that stay even if `findObstacle` would now refuse them. */
 function selectPossible(
   scope: PeerScope,
   action: Action,

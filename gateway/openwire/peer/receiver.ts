@@ -51,7 +51,7 @@ export class Receiver {
     );
   }
 
-  /** Takes the subscriptions that ActiveMQ has for the connector. */
+  /** Records the subscriptions that ActiveMQ has for the connector. */
   update(inflows: readonly Demand[]): void {
     this.#inflows = inflows;
   }
@@ -81,7 +81,10 @@ export class Receiver {
     else send();
   }
 
-  /** ActiveMQ keeps a message that waits for an answer. It has already deleted any other. */
+  /**
+   * Leaves a message unanswered. ActiveMQ keeps it if it expects an answer. Otherwise ActiveMQ has
+   * already deleted it, so it counts as dropped.
+   */
   ignore({ isResponseRequired }: MessageHead, reason: string): void {
     if (!isResponseRequired) this.#scope.connection.droppedSends.add(new Error(reason));
   }
@@ -149,7 +152,10 @@ export class Receiver {
     }
   }
 
-  /** A topic's unanswered messages would fill the prefetch that it shares with a wildcard's others. */
+  /**
+   * Whether the destination's messages can stay unanswered at ActiveMQ. Under a wildcard
+   * subscription, one topic's messages would fill the prefetch that all its topics share.
+   */
   #canWait(destination: Destination): boolean {
     const subscriptions = this.#listInflows(destination);
     return (
@@ -198,7 +204,10 @@ export class Receiver {
   }
 }
 
-/** The broker counts `expiration - timestamp` from the arrival, so that must be the time left. */
+/**
+ * Keeps a message's original expiry time. The broker counts `expiration - timestamp` from the
+ * arrival, so that difference must be the time left.
+ */
 function keepExpiration(options: Sent["options"]): Sent["options"] {
   const fields = options[gatewayFields];
   if (!fields?.expiration || fields.timestamp === undefined) return options;

@@ -95,7 +95,8 @@ export class Replies {
   async #mirrorInSpanMq(replyTo: WireDestination): Promise<void> {
     const { connection, warn } = this.#scope;
     const [oldest] = this.#inSpanMq.keys();
-    // Half of the room that the consumers of queues and topics leave stays free for more of them.
+    // Each mirror is a receiver too, so mirrors take at most half of what other consumers leave of
+    // `maxLinks`.
     const freeCount = connection.broker.limits.maxLinks - connection.receivers.size;
     if (oldest !== undefined && this.#inSpanMq.size >= freeCount) {
       warn("it has too many temporary destinations, so the oldest get no replies: raise maxLinks");

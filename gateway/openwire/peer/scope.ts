@@ -22,7 +22,7 @@ export interface Demand {
   readonly selector?: string | undefined;
   /** Only for a queue in SpanMQ. */
   readonly isExclusive?: boolean;
-  /** The consumer polls: it has closed, and is expected back. */
+  /** The consumer has closed, but it polls, so it is expected to reopen. */
   readonly isAway?: true;
 }
 

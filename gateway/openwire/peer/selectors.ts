@@ -7,9 +7,10 @@ import { groupBy } from "../../../core/group-by.ts";
 import { selectCarried } from "./connector.ts";
 import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
 
-// Changing this selector would replace the durable subscriptions that have it, and their messages.
+// Changing this selector would replace the durable subscriptions that use it, and lose their
+// messages.
 const notFromPeer = `${peerProperty} IS NULL OR ${peerProperty} <> JMSMessageID`;
-/** Starting with the property marks a consumer as the gateway's own. */
+/** Matches every message. A selector that starts with the property marks a consumer as a peer's. */
 const anyMessage = `${peerProperty} IS NULL OR ${peerProperty} IS NOT NULL`;
 /** Each of ActiveMQ's selectors costs up to two SQS queues. */
 const maxSelectorsPerQueue = 20;
@@ -23,8 +24,9 @@ export function selectAllMessages(selector: string | undefined): string | undefi
 }
 
 /**
- * A consumer whose selector cannot cross attracts every message of its queue. Both sides parse a
- * selector that is valid in parentheses, which rules out prefixes such as `hyphenated_props:`.
+ * Removes a queue's selectors unless the link can carry all of them. Its consumers then attract
+ * every message. Both sides can parse a selector that is valid in parentheses, which rules out
+ * prefixes such as `hyphenated_props:`.
  */
 export function dropUncarriedSelectors(
   { connector, warn }: PeerScope,

@@ -35,8 +35,9 @@ export class Sender {
   /**
    * Each send has new numbers, because ActiveMQ drops a message whose numbers it has seen.
    *
-   * @param isFallback The message may come back to SpanMQ, so it gets no broker path. It keeps the
-   * path if it would come back without a consumer, or as a virtual destination's copy.
+   * @param isFallback Omits the broker path, so that the message can return to a later consumer in
+   * SpanMQ. The path stays for a statically included destination, which would return it at once,
+   * and for a virtual destination, which would return its copies.
    */
   encode(message: Message, isFallback: boolean): Buffer {
     const { brokerId, connection, connector, destinations } = this.#scope;

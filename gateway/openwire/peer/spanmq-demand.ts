@@ -68,7 +68,10 @@ function attracts(group: DemandGroup): boolean {
   return !isVirtual && group.withdrawal !== "paused" && !isForPeer(group);
 }
 
-/** A group's id keeps the priority and selector that its consumers have at their own broker. */
+/**
+ * Whether the group's consumers forward to an ActiveMQ peer. A group's id keeps the priority and
+ * selector that they have at their own broker.
+ */
 function isForPeer({ group }: DemandGroup): boolean {
   if (group.includes(`priority ${fallbackPriority}`)) return true;
   return parseOwnSelector(group)?.replace(/^\(+/, "").startsWith(`${peerProperty} `) ?? false;

@@ -18,7 +18,7 @@ import { overlaps, selectCarried } from "./connector.ts";
 import type { Consumers, Outflow, Plan } from "./plan.ts";
 import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
 
-/** A queue that crosses, and the virtual destinations that copy their messages into it. */
+/** A queue that the link carries, and the virtual destinations that copy messages into it. */
 interface Target {
   readonly queue: Destination;
   readonly sources: readonly Destination[];
@@ -27,12 +27,15 @@ interface Target {
 const ruleTypes = ["composite", "virtual-topic", "mirror"] as const;
 
 /**
- * Both sides copy each message that arrives at a virtual destination, and neither can be told not
- * to. This keeps one copy for each target. It assumes that ActiveMQ has the broker's rules.
+ * Keeps a virtual destination's targets from getting a message twice. ActiveMQ and SpanMQ each copy
+ * every message that arrives at a virtual destination, even one that the other side has already
+ * copied. This class assumes that both sides have the same virtual destinations.
  *
- * - For a queue, the side where the message was sent makes the copy. The gateway discards SpanMQ's
- *   second copy. It cannot reach ActiveMQ's, so such a source is not forwarded to ActiveMQ.
- * - For a topic, each side's copy serves its own subscribers, and does not cross with its source.
+ * - A target queue gets its copy from the side where the message was sent. A consumer with the role
+ *   `sink` discards SpanMQ's second copy. The gateway cannot discard ActiveMQ's second copy, so it
+ *   does not forward such a source to ActiveMQ.
+ * - A target topic gets a copy on each side, for that side's subscribers. The gateway does not
+ *   forward the copy if it forwards the source's message.
  */
 export class VirtualCopies {
   readonly #scope: PeerScope;
@@ -50,7 +53,9 @@ export class VirtualCopies {
     this.#openSink = openSink;
   }
 
-  /** Finds the targets that exist before any consumer names them. Call it again after a deployment. */
+  /**
+   * Finds the targets that exist before any consumer names them. Call it again after a deployment.
+   */
   async load(): Promise<void> {
     const rows = await destinationRows(this.#scope.connection.broker.context.stateStore).list();
     const known = [...this.#targets.values()];
@@ -69,13 +74,14 @@ export class VirtualCopies {
       this.#addTarget(destination);
     this.#consumers = consumers;
     this.#plan = createPlan();
-    // This only warns. A wildcard subscription stays, and `dropsOutgoing` judges each message.
+    // The call is only for its warning. The subscription stays, and `dropsOutgoing` checks each
+    // message.
     for (const { destination } of this.#plan.outflows)
       if (destination.kind === "topic") this.allowsOutgoing(destination);
     return this.#plan;
   }
 
-  /** Warns unless ActiveMQ can get the source's messages without making a second copy. */
+  /** Whether ActiveMQ can get the source's messages without copying them again. Warns if not. */
   allowsOutgoing(source: Destination): boolean {
     const rules = findRules(this.#config, source);
     if (rules.length > 0 && rules.every((rule) => rule.type === "virtual-topic" && rule.local))
@@ -105,7 +111,7 @@ export class VirtualCopies {
         `${queue} gets ActiveMQ's copies of ${key}, and SpanMQ's are discarded. If ActiveMQ ` +
           "lacks that virtual destination, add the queue to the connector's excludedDestinations",
       );
-      // An owner gets its messages whatever the sink's priority.
+      // An exclusive consumer or a group's owner gets its messages, whatever the sink's priority.
       const owners = this.#consumers.spanMq.filter(({ isExclusive }) => isExclusive || groupId);
       if (includes(owners, target.queue))
         this.#scope.warn(
@@ -198,7 +204,10 @@ export class VirtualCopies {
   }
 }
 
-/** Omits a source that withholds what it copies, because such a message never crosses. */
+/**
+ * Lists the virtual destinations that copy into the target, directly or through others. Omits a
+ * source that may not keep the original, because such a message never crosses the link.
+ */
 function listCrossingSources(config: VirtualConfig, target: Destination): Destination[] {
   const found = new Map([[toDestinationKey(target), target]]);
   for (const destination of found.values())
@@ -207,7 +216,9 @@ function listCrossingSources(config: VirtualConfig, target: Destination): Destin
   return [...found.values()].slice(1).filter((source) => !mayWithhold(config, source));
 }
 
-/** In a selector, a copy's JMSDestination is its source. */
+/**
+ * Selects the copies of the peer's messages. In a selector, a copy's JMSDestination is its source.
+ */
 function toSink({ queue, sources }: Target): Outflow {
   const toPattern = (destination: Destination): string =>
     `'${toDestinationKey(destination)

@@ -10,12 +10,12 @@ const stallDelayMs = 60_000;
 type Connection = SessionScope["connection"];
 
 /**
- * Notices a subscriber that holds much and acknowledges nothing. In DUPS_OK_ACKNOWLEDGE, a
- * subscriber acknowledges only after half of its prefetch size, which can be more than the gateway
- * holds for it.
+ * Detects a subscriber that has many unacknowledged messages and acknowledges none. In
+ * DUPS_OK_ACKNOWLEDGE, a subscriber acknowledges only after half of its prefetch size, which can be
+ * more than the gateway holds for it.
  *
- * An ordinary subscriber's messages end with it, so the gateway can stop holding them. A durable
- * subscriber's must stay in SQS, so its stall is reported once.
+ * A non-durable subscriber's messages end with it, so the gateway can stop holding them. A durable
+ * subscriber's messages must stay in SQS, so the gateway only reports its stall, once.
  */
 export class AckWatch {
   readonly #connection: Connection;
@@ -23,7 +23,7 @@ export class AckWatch {
   readonly #stopHolding: () => void;
   #count = 0;
   #bytes = 0;
-  /** The client does not say which mode it has, so the last acknowledgement stands for it. */
+  /** Whether the last acknowledgement was a batch. The client does not announce its mode. */
   #mayBatch = true;
   #hasWarned = false;
   #timer: NodeJS.Timeout | undefined;

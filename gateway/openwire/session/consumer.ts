@@ -17,7 +17,7 @@ type ConsumerInfo = CommandOf<"ConsumerInfo">;
 type MessageAck = CommandOf<"MessageAck">;
 
 const maxTimerMs = 2 ** 31 - 1;
-/** Bounds the record of messages that the gateway no longer holds. */
+/** Bounds the entries for unsettled messages, which stay after the gateway stops holding them. */
 const maxPrefetchSize = 100_000;
 
 /** A message that the client has not settled. */
@@ -25,7 +25,7 @@ interface Dispatched {
   readonly sequence: number;
   readonly messageId: string;
   readonly bytes: number;
-  /** Absent once the gateway has stopped holding an ordinary subscriber's message. */
+  /** Absent once the gateway has stopped holding a non-durable subscriber's message. */
   held: HeldMessage | undefined;
 }
 
@@ -65,7 +65,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     return Math.max(0, Math.min(this.#prefetchSize, maxPrefetchSize) - this.#prefetched.size);
   }
 
-  /** A subscriber does so in DUPS_OK_ACKNOWLEDGE, and the client does not say which mode it has. */
+  /** True for any subscriber, because the client does not say if it uses DUPS_OK_ACKNOWLEDGE. */
   get acknowledgesInBatches(): boolean {
     return this.#info.destination.type.endsWith("topic");
   }
@@ -141,7 +141,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
       this.#widenWindow(last);
     else if (this.#mayBeDupsOk(ack)) this.#acknowledgeTopic(ack, last);
     else for (const dispatched of this.#selectExactly(ack, last)) this.#apply(ack, dispatched);
-    // A message can expire, or be refused as a duplicate, while earlier ones still wait in the client.
+    // A message can expire, or be refused as a duplicate, while earlier ones still wait in the
+    // client.
     if (!isRejection(ack)) this.#seenUpTo = Math.max(this.#seenUpTo, last);
     this.#consumer.resume();
     return true;
@@ -167,15 +168,18 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     }
   }
 
-  /** On a queue, DUPS_OK_ACKNOWLEDGE acknowledges each message. */
+  /**
+   * Only a topic needs special handling. On a queue, DUPS_OK_ACKNOWLEDGE acknowledges each message.
+   */
   #mayBeDupsOk({ ackType, transactionId }: MessageAck): boolean {
     const isTopic = this.#consumer.destination.kind.endsWith("topic");
     return isTopic && ackType === ackTypes.standard && !transactionId;
   }
 
   /**
-   * DUPS_OK_ACKNOWLEDGE skips a message whose listener threw, and leaves it out of the count. One
-   * that lies before the range returns when a durable subscriber closes, as in ActiveMQ.
+   * Accepts the whole range without checking its count. DUPS_OK_ACKNOWLEDGE skips a message whose
+   * listener threw, and leaves it out of the count. A skipped message before the range is
+   * redelivered after a durable subscriber closes, as in ActiveMQ.
    */
   #acknowledgeTopic(ack: MessageAck, last: number): void {
     for (const dispatched of this.#select(ack, last)) this.#settle(dispatched, "accepted");
@@ -257,7 +261,10 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#session.connection.transactions.addOutcome(id, { ...held, settle }, "accepted");
   }
 
-  /** Keeps only the oldest message, which a listener may be failing, so that it can be dead-lettered. */
+  /**
+   * Accepts a non-durable subscriber's prefetched messages early, to make room for more. The oldest
+   * stays held, because a listener may be failing it, and it may need a dead letter.
+   */
   #stopHolding(): void {
     const [, ...later] = this.#prefetched;
     for (const dispatched of later) {
@@ -269,7 +276,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     this.#consumer.resume();
   }
 
-  /** A composite destination can include queues. */
+  /** Whether the message ends with its subscriber. A queue's message in a composite does not. */
   #endsWithSubscriber({ held }: Dispatched): boolean {
     const isQueued = held?.message.destination.kind.endsWith("queue");
     return this.#info.subscriptionName === undefined && !isQueued;

@@ -16,7 +16,10 @@ export class Destinations {
   readonly #connectionId: string;
   readonly #names: TemporaryNames;
   readonly #ownAddresses = new Set<string>();
-  /** The reply addresses that the client is told of. An anonymous producer needs the gateway's. */
+  /**
+   * The reply addresses that advisories announce to this client. Once it has an anonymous producer,
+   * these are the addresses of all the gateway's connections.
+   */
   #replies = new ReplyAddresses();
   #stopAnnouncing: (() => void) | undefined;
   #watcher: TemporaryWatcher | undefined;

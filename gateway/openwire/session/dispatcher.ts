@@ -12,8 +12,9 @@ import { toWireMessage } from "./messages.ts";
 import type { SessionScope } from "./scope.ts";
 
 /**
- * A client can name a number from an earlier connection or gateway, when it acknowledges a message
- * or closes a consumer. The numbers follow the clock, which keeps such a number below the new ones.
+ * The last broker sequence number, which follows the clock. A number from an earlier connection or
+ * gateway is therefore below all new ones. A client can send such a number when it acknowledges a
+ * message or closes a consumer.
  */
 let lastBrokerSequence = 0;
 
@@ -22,8 +23,9 @@ type DispatcherScope = Pick<SessionScope, "channel" | "destinations" | "isFaultT
 /**
  * Encodes what one consumer receives. Each dispatch has a broker sequence number of its own.
  *
- * A `failover:` client refuses a message whose producer numbers it has seen. The Java client shows
- * the id's text, so it can get new numbers each time. Any other client gets those of the message.
+ * A `failover:` client refuses a message whose producer id and sequence it has seen. The Java
+ * client takes JMSMessageID from the id's text, so it can get new numbers for each delivery. Other
+ * clients build JMSMessageID from the numbers, so they get the message's own.
  */
 export class Dispatcher {
   readonly #consumer: Pick<CommandOf<"ConsumerInfo">, "consumerId" | "destination">;

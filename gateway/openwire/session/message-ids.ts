@@ -1,5 +1,5 @@
-// An OpenWire message id is `connection:session:producer:sequence`. The .NET and C++ clients show
-// nothing else, so any other id is wrapped in that form, and unwrapped when the client uses it.
+// An OpenWire message id is `connection:session:producer:sequence`. The .NET and C++ clients can
+// show only that form, so the gateway wraps any other id in it, and unwraps it in a client's input.
 
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import type { Message } from "../../../core/message/message.ts";
@@ -9,7 +9,7 @@ import type { Dialect } from "../codec/dialect.ts";
 
 export type ProducerNumbers = Pick<MessageId, "producerId" | "producerSequence">;
 
-/** A client's duplicate check takes time or memory in proportion to the sequence number. */
+/** At most ten digits, because a client's duplicate check grows with the sequence number. */
 const number = String.raw`(0|[1-9]\d{0,9})`;
 const openWireId = new RegExp(`^(.+):${number}:${number}:${number}$`);
 const wrapPrefix = "ID:SpanMQ:";
@@ -19,7 +19,8 @@ const wrappedId = new RegExp(String.raw`^${wrapPrefix}(.*):\d+:1:1$`, "s");
  * Returns the numbers of a message's JMSMessageID. They are the same at each delivery.
  *
  * @param checksDuplicates The client refuses numbers that it has seen. A dead letter, a redrive and
- * a replay then each get their own, as does a message with an id that an AMQP producer may repeat.
+ * a replay then each get their own numbers. So does a message whose producer chose an id in another
+ * form than OpenWire's, because an AMQP producer may repeat its ids.
  */
 export function toProducerNumbers(
   message: Message,
@@ -45,7 +46,7 @@ export function toNumbers(
   return { producerId: { type: "ProducerId", connectionId, sessionId, value }, producerSequence };
 }
 
-/** Returns the id that the sender knows, for one that a client has seen. Keeps any other text. */
+/** Unwraps an id that the gateway has wrapped for a client. Returns any other text unchanged. */
 export function fromShownId(text: string): string {
   return wrappedId.exec(text)?.[1] ?? text;
 }

@@ -39,7 +39,7 @@ export class Producers {
     this.#convert = convert ?? ((message) => this.#decode(message));
   }
 
-  /** The result, if any, resolves when the producer's new queue exists. */
+  /** Returns a promise if the producer's queue may have to be created first. */
   add({
     producerId: id,
     destination,

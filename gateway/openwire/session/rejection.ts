@@ -1,9 +1,11 @@
 import type { Rejection } from "../../jms/consuming/held-message.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
 
-/** The Java client lists every setting of its policy, which would leave no room for the exception. */
+/**
+ * The Java client lists every setting of its policy, which would leave no room for the exception.
+ */
 const policySettings = /(?<=RedeliveryPolicy) \{[^}]{0,1000}\}/;
-/** The clients for Java, .NET and C++ each have their own words. */
+/** The clients for Java, .NET and C++ each word this cause differently. */
 const redeliveryLimit = /exceed(s|ed) redelivery ?policy( max redelivery)? limit/i;
 
 /** Reads why a client has given a message up. */

@@ -73,7 +73,7 @@ export class Session implements SessionScope {
   /** A command that fails is refused, and the connection continues. */
   handle(command: SessionCommand, frameBytes: number): void {
     try {
-      // The client sent these before it learned of the end.
+      // Sends are still handled after the connection ends, because the client did not know of that.
       const isSend = "messageId" in command && command.type !== "MessagePull";
       if (isSend || !this.connection.hasEnded()) this.#route(command, frameBytes);
       else if (command.isResponseRequired)

@@ -14,7 +14,10 @@ interface Temporary {
   removalTimer?: NodeJS.Timeout;
 }
 
-/** The most recent reply addresses of other gateways and clients. Nothing says when they end. */
+/**
+ * The most recent reply addresses that belong to other gateways or to SpanMQ clients. The gateway
+ * never learns of their deletion, so it forgets the oldest.
+ */
 export class ReplyAddresses {
   /** Oldest first. */
   readonly #addresses = new Set<string>();
@@ -30,7 +33,7 @@ export class ReplyAddresses {
     this.#notify(this.#watchers, oldest, false);
   }
 
-  /** Tells the watcher of each address so far, and then of each change. Returns its removal. */
+  /** Reports each known address, and then each change. Returns a function that stops this. */
   watch(watcher: TemporaryWatcher): () => void {
     for (const address of this.#addresses) this.#notify([watcher], address, true);
     this.#watchers.add(watcher);

@@ -11,9 +11,10 @@ import { assignClaimKeys, type DeliveryPorts, deliverMessages } from "./deliver.
 import { isFifoQueueSend } from "./fallback.ts";
 
 /**
- * Sends a run of new arrivals to its destination's queue at this broker, with one claim call and one
- * settle. Returns the results of the leading messages, or none for any other run. The caller sends
- * the rest singly. docs/design/decisions/fifo.md gives the reasons.
+ * Sends consecutive, newly arrived messages of one FIFO group to their queue at this broker. They
+ * share one audit call to claim them, and one to settle them. Returns the results of the leading
+ * messages, or none if the run does not qualify. The caller sends the rest singly.
+ * docs/design/decisions/fifo.md gives the reasons.
  */
 export async function deliverLocalRun(
   ports: DeliveryPorts,
@@ -39,7 +40,8 @@ function mayShareClaimCall(
   { broker: { config } }: DeliveryOptions,
   { plan, message, record, sentAt }: PlannedMessage,
 ): boolean {
-  // A record that is redelivered or drained may have a claim, which would waste the later ones.
+  // A redelivered or drained record may already have a claim. The run would stop there, and its
+  // later claims would be wasted.
   if (sentAt === undefined || record?.receiveCount !== 1 || !isFifoQueueSend(plan)) return false;
   return resolvePolicy(config.destinationPolicies ?? [], message.destination).enableAudit;
 }
