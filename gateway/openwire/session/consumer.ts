@@ -24,6 +24,7 @@ const maxPrefetchSize = 100_000;
 interface Dispatched {
   readonly sequence: number;
   readonly messageId: string;
+  readonly priority: number;
   readonly bytes: number;
   /** Absent once the gateway has stopped holding a non-durable subscriber's message. */
   held: HeldMessage | undefined;
@@ -85,7 +86,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   deliver(frame: Buffer, held: HeldMessage): void {
     const sequence = this.#dispatcher.lastSequence;
-    const dispatched = { sequence, messageId: held.message.id, bytes: frame.length, held };
+    const { id: messageId, priority } = held.message;
+    const dispatched = { sequence, messageId, priority, bytes: frame.length, held };
     this.#unsettled.set(sequence, dispatched);
     this.#prefetched.add(dispatched);
     this.#watch.add(frame.length);
@@ -177,17 +179,25 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   }
 
   /**
-   * Accepts the whole range without checking its count. DUPS_OK_ACKNOWLEDGE skips a message whose
-   * listener threw, and leaves it out of the count. A skipped message before the range is
-   * redelivered after a durable subscriber closes, as in ActiveMQ.
+   * Accepts a range that exceeds its count, unless that could lose a message. DUPS_OK_ACKNOWLEDGE
+   * skips a message whose listener threw, and leaves it out of the count. A skipped message before
+   * the range is redelivered after a durable subscriber closes, as in ActiveMQ.
    */
   #acknowledgeTopic(ack: MessageAck, last: number): void {
-    for (const dispatched of this.#select(ack, last)) this.#settle(dispatched, "accepted");
+    const range = this.#select(ack, last);
+    if (this.#mayLoseUnseen(range)) checkCount(ack, range);
+    for (const dispatched of range) this.#settle(dispatched, "accepted");
     for (const dispatched of this.#prefetched) {
       if (dispatched.sequence > last) break;
       if (this.#endsWithSubscriber(dispatched)) this.#settle(dispatched, "accepted");
       else this.#prefetched.delete(dispatched);
     }
+  }
+
+  /** Whether the range's last message can have overtaken one that outlasts its subscriber. */
+  #mayLoseUnseen(range: readonly Dispatched[]): boolean {
+    const lastPriority = range.at(-1)?.priority ?? 0;
+    return range.some((each) => each.priority < lastPriority && !this.#endsWithSubscriber(each));
   }
 
   #select({ ackType, firstMessageId }: MessageAck, last: number): Dispatched[] {
@@ -205,12 +215,8 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   #selectExactly(ack: MessageAck, last: number): Dispatched[] {
     const range = this.#select(ack, last);
-    if (range.length <= ack.messageCount) return range;
-    // The client has reordered its messages, and the application has not seen them all.
-    throw unsupported(
-      `an acknowledgement of ${ack.messageCount} messages that spans ${range.length}`,
-      "turn off jms.messagePrioritySupported, or use INDIVIDUAL_ACKNOWLEDGE",
-    );
+    checkCount(ack, range);
+    return range;
   }
 
   #apply(ack: MessageAck, dispatched: Dispatched): void {
@@ -292,6 +298,15 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     clearTimeout(this.#pull?.timer);
     this.#pull = undefined;
   }
+}
+
+/** Throws if the client has reordered its messages, so the application has not seen them all. */
+function checkCount({ messageCount }: MessageAck, range: readonly Dispatched[]): void {
+  if (range.length <= messageCount) return;
+  throw unsupported(
+    `an acknowledgement of ${messageCount} messages that spans ${range.length}`,
+    "turn off jms.messagePrioritySupported, or use INDIVIDUAL_ACKNOWLEDGE",
+  );
 }
 
 function isRejection({ ackType }: MessageAck): boolean {

@@ -2,6 +2,7 @@ import static jakarta.jms.Session.*;
 
 import jakarta.jms.*;
 import java.util.HashSet;
+import java.util.TreeSet;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
 import org.apache.activemq.ActiveMQConnectionFactory;
@@ -58,6 +59,32 @@ class RedeliveryScenarios extends Scenario {
       texts.add(((TextMessage) next).getText());
     }
     observed.add(texts.size());
+  }
+
+  /** The acknowledged range includes "skipped", which waits in the client behind "urgent". */
+  void durableSubscriberReorders() throws Exception {
+    var options = new String[] {"clientID=" + name(), "messagePrioritySupported=true"};
+    var connection = connect(options);
+    var errors = collectErrors(connection);
+    var subscriber = (ActiveMQMessageConsumer)
+        open(connection, CLIENT_ACKNOWLEDGE).createDurableSubscriber(topic(), "s");
+    send(topic(), "first");
+    receive(subscriber);
+    send(topic(), "skipped");
+    while (subscriber.getMessageSize() < 1) Thread.sleep(20);
+    var session = open(AUTO_ACKNOWLEDGE);
+    session.createProducer(topic()).send(session.createTextMessage("urgent"), DeliveryMode.PERSISTENT, 9, 0);
+    while (subscriber.getMessageSize() < 2) Thread.sleep(20);
+    receive(subscriber).acknowledge();
+    observed.add(take(errors) != null);
+    attempt(connection::close);
+
+    var next = open(AUTO_ACKNOWLEDGE, options).createDurableSubscriber(topic(), "s");
+    var texts = new TreeSet<String>();
+    for (Message message; texts.size() < 3 && (message = next.receive(ARRIVAL_MS)) != null; ) {
+      texts.add(((TextMessage) message).getText());
+    }
+    observed.addAll(texts);
   }
 
   /** The listener fails after a pause, while over a thousand messages wait behind the first. */

@@ -18,6 +18,7 @@ export const sameResults: Record<string, unknown[]> = {
   browseInTransaction: ["sent#1"],
   closeBesideBusyConsumer: ["newer#1", "a#1", "b#1"],
   lazySubscriberThrows: [30],
+  durableSubscriberReorders: ["first#1", "urgent#1", true, "first", "skipped", "urgent"],
   connectionForEachMessage: [6],
   poisonAlternates: [3],
   delay: ["a#1", true],
