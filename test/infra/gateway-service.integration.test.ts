@@ -63,6 +63,15 @@ describe("by default", () => {
   test("admits only the load balancer to the tasks, and no one to the load balancer", () => {
     for (const group of list("EC2::SecurityGroup"))
       expect(group.SecurityGroupIngress).toBeUndefined();
+    expect(list("ElasticLoadBalancingV2::LoadBalancer")).toMatchObject([
+      { SecurityGroups: [expect.stringMatching(/^GatewayNetworkClients/)] },
+    ]);
+    expect(list("EC2::SecurityGroupEgress")).toMatchObject(
+      [61617, 5671, 61614, 9464].map((FromPort) => ({
+        FromPort,
+        DestinationSecurityGroupId: expect.stringMatching(/^GatewayService/),
+      })),
+    );
     expect(list("EC2::SecurityGroupIngress")).toMatchObject(
       [61617, 5671, 61614, 9464].map((FromPort) => ({
         FromPort,
@@ -143,6 +152,10 @@ describe("by default", () => {
     const script = download.EntryPoint[2];
     expect(script).toContain(`aws s3 cp "$1" ${container.EntryPoint[1]} `);
     expect(script).toMatch(/^HOME=\/tmp .*chmod 644 \/app\/gateway.mjs && chmod 1777 \/tmp$/);
+    expect(download.Command).toEqual([expect.stringMatching(/^s3:.*\.(mjs|ts)$/)]);
+    expect(list("ECS::TaskDefinition")).toMatchObject([
+      { Volumes: [{ Name: "app" }, { Name: "tmp" }] },
+    ]);
     const mounts = (ReadOnly: boolean) => [
       { SourceVolume: "app", ContainerPath: "/app", ReadOnly },
       { SourceVolume: "tmp", ContainerPath: "/tmp", ReadOnly: false },
@@ -289,6 +302,14 @@ test("runs in the given cluster and subnets, with the given size and download im
   expect(download.Image).toBe("example/aws");
 });
 
+test("takes one subnet in each zone, because a load balancer accepts no more", () => {
+  const subnetConfiguration = ["a", "b"].map((name) => ({ name, subnetType: SubnetType.PUBLIC }));
+  const { list } = synthesise((stack) => ({
+    vpc: new Vpc(stack, "Own", { subnetConfiguration, maxAzs: 2 }) as IVpc,
+  }));
+  expect(list("ElasticLoadBalancingV2::LoadBalancer")[0]?.Subnets).toHaveLength(2);
+});
+
 test("adds a grant for the construct to its tasks' role", () => {
   const { stack, gateway } = buildGateway();
   Grant.addToPrincipal({ grantee: gateway, actions: ["xray:GetGroups"], resourceArns: ["*"] });
@@ -326,6 +347,7 @@ test("applies the broker's deployment settings", () => {
   );
   expect(list("DynamoDB::Table")).toMatchObject([{ SSESpecification: { KMSMasterKeyId: keyArn } }]);
   expect(list("Logs::LogGroup")).toMatchObject([{ RetentionInDays: 7 }]);
+  expect(list("ECS::Service")).toMatchObject([{ PropagateTags: "SERVICE" }]);
   expect(list("IAM::Role")).toMatchObject(
     Array(2).fill({
       PermissionsBoundary: `arn:aws:iam::${usAccount}:policy/boundary`,
