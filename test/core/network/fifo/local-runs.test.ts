@@ -18,7 +18,7 @@ type Script = Record<string, CallFaults>;
 
 interface Setup {
   readonly script?: Script;
-  /** Chooses the faults that the script does not have. */
+  /** Returns the faults for a call that `script` does not name. */
   readonly getFaults?: (call: PortCall) => CallFaults;
   /** The first invocation runs out of time after this many sends. */
   readonly sendsInTime?: number;
