@@ -656,3 +656,28 @@ it("keeps a durable subscription at ActiveMQ through a deployment, until SpanMQ'
   await sleep(60_000);
   expect(peer.listUnsubscribed()).toEqual(["prices"]);
 });
+
+/** The network, with other settings at the gateway's broker. */
+function prepareWith(settings: object) {
+  const us = { ...network.brokers.us, ...settings };
+  return prepareNetwork({ ...network, brokers: { ...network.brokers, us } });
+}
+
+it("keeps the peer's durable subscription when a deployment stops creating its topic", async () => {
+  const { us, admin, deploy, connectPeer } = await start();
+  await deploy(prepareWith({ autoCreateDestinations: ["topic://rates"] }));
+  await sleep(60_000);
+  const peer = await connectPeer();
+  peer.addConsumer("topic://rates", { clientId: "app", subscriptionName: "audit" });
+  await sleep(120_000);
+  await us.publish("rates", "owed");
+  await sleep(10_000);
+
+  await deploy(prepared);
+  await sleep(120_000);
+  for (const message of peer.listMessages()) peer.answer(message, "the store is full");
+  await sleep(120_000);
+
+  expect((await admin.listDurables({ broker: "us" })).items).toHaveLength(1);
+  expect(peer.listMessages()).toHaveLength(2);
+});

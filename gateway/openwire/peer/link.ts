@@ -176,10 +176,9 @@ export class PeerLink {
   /** Planning checks every destination, so the plan is reused until the consumers change. */
   #plan(consumers: Consumers): Plan {
     if (isDeepStrictEqual(this.#plannedFor, consumers)) return this.#current;
-    const { inflows } = this.#current;
     const copies = this.#copies;
     this.#current = copies.update(consumers, () =>
-      planFlows(this.#scope, consumers, (queue) => copies.allowsOutgoing(queue), inflows),
+      planFlows(this.#scope, consumers, (queue) => copies.allowsOutgoing(queue), this.#current),
     );
     this.#plannedFor = consumers;
     return this.#current;

@@ -40,14 +40,14 @@ type Action = "send" | "consume";
  * Decides which destinations are forwarded in each direction.
  *
  * @param allowsQueue Whether the queue's messages may go to ActiveMQ.
- * @param current The previous plan's inflows. A durable one stays for as long as SpanMQ has its
- * subscription, whatever a deployment changes. Withdrawing it would delete its backlog at ActiveMQ.
+ * @param current The previous plan. A durable flow stays for as long as its subscriber exists,
+ * whatever a deployment changes. Ending the flow would delete its backlog on the other side.
  */
 export function planFlows(
   scope: PeerScope,
   { spanMq, activeMq }: Consumers,
   allowsQueue: (queue: Destination) => boolean,
-  current: readonly Demand[],
+  current: Plan,
 ): Plan {
   const { isDuplex, followsDemand, staticallyIncluded } = scope.connector;
   const statics = staticallyIncluded.map((destination) => ({
@@ -55,15 +55,15 @@ export function planFlows(
     isDurable: destination.isForcedDurable,
   }));
   const applications = dropUncarriedSelectors(scope, "send", spanMq);
-  const durables = current.filter(({ isDurable }) => isDurable);
-  const inflows = followsDemand ? selectPossible(scope, "send", applications, durables) : [];
+  const inflows = followsDemand ? selectPossible(scope, "send", applications, current.inflows) : [];
   const findApplications = indexDemand(applications);
   const consumed = selectPossible(
     scope,
     "consume",
     dropUncarriedSelectors(scope, "consume", activeMq),
+    current.outflows,
   ).flatMap((demand) => toOutflows(demand, findApplications(demand.destination)));
-  const forced = isDuplex ? selectPossible(scope, "consume", statics) : [];
+  const forced = isDuplex ? selectPossible(scope, "consume", statics, current.outflows) : [];
   const outflows = [...consumed, ...forced].filter(
     ({ destination }) => destination.kind !== "queue" || allowsQueue(destination),
   );
@@ -110,14 +110,14 @@ export function checkAccess(
   return resolved;
 }
 
-/** @param exempt The flows that stay even if `findObstacle` would now refuse them. */
+/** @param current The running flows. A durable one stays even if it now has an obstacle. */
 function selectPossible(
   scope: PeerScope,
   action: Action,
   demands: readonly Demand[],
-  exempt: readonly Demand[] = [],
+  current: readonly Demand[],
 ): Demand[] {
-  const exemptKeys = new Set(exempt.map(toFlowKey));
+  const exemptKeys = new Set(current.filter(({ isDurable }) => isDurable).map(toFlowKey));
   const carried = demands.flatMap((demand) =>
     selectCarried(scope.connector, demand.destination).map((destination) => ({
       ...demand,
