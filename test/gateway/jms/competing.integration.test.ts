@@ -1,5 +1,6 @@
-import { describe, expect, test, vi } from "vitest";
-import { numbered } from "../../client/fake-broker.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { type FakeBroker, numbered } from "../../client/fake-broker.ts";
 import type { OpenWireConsumer } from "../../support/openwire-client.ts";
 import { startOpenWire } from "../openwire/start.ts";
 import { soon } from "./fake-gateway.ts";
@@ -12,6 +13,15 @@ async function startWithGroups() {
   const gateway = await startOpenWire();
   gateway.broker.headerOf = (body) => ({ groupId: body[0], groupSequence: Number(body.slice(1)) });
   return gateway;
+}
+
+/** The fake has one queue for all receives. This keeps its messages out of private queues. */
+function keepPrivateQueuesEmpty(broker: FakeBroker): void {
+  const send = broker.send.bind(broker);
+  broker.send = (command, options) =>
+    command.input.WaitTimeSeconds && command.input.QueueUrl?.includes("-s-")
+      ? sleep(250, {})
+      : send(command, options);
 }
 
 describe("a message group without a policy", () => {
@@ -68,6 +78,7 @@ describe("beside a plain consumer", () => {
 
   test("an exclusive one gets the backlog too, even while it has no credit", async () => {
     const { broker, client } = await startOpenWire();
+    keepPrivateQueuesEmpty(broker);
     const plain = await client.consume("orders", { priority: 9 });
     const exclusive = await client.consume("orders", { isExclusive: true, prefetchSize: 1 });
     broker.enqueue(numbered(6));
@@ -130,6 +141,9 @@ describe("a browser", () => {
 test("a pull that does not wait gets a message that this gateway has just sent", async () => {
   const { broker, client } = await startOpenWire();
   const consumer = await client.consume("orders", { prefetchSize: 0 });
+  // This clock advances in small steps, so a pause of the process does not use up the pull's wait.
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"], shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
   await client.send("orders", "sent");
   consumer.pull(-1);
   // The broker takes longer to route it than a pull waits on a quiet queue.
