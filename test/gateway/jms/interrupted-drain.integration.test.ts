@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { soon, startGateway } from "./fake-gateway.ts";
 import { acceptIn, type JmsClient } from "./jms-client.ts";
 
@@ -19,8 +19,8 @@ async function cutDuringRollback(product = "QpidJMS") {
   const transactionId = await (await client.createCoordinator()).begin();
   const consumer = await client.createConsumer("orders", { name, credit: 5 });
   await acceptIn(transactionId, await consumer.take(1));
-  // A recent send keeps the drain open for longer than a busy machine needs for the cut.
-  await (await client.createProducer("orders")).send("unrouted");
+  // As after a recent send, an ordinary drain waits for a message. No pause of the process ends it.
+  vi.spyOn(gateway.service.broker.recentSends, "getRemainingMs").mockReturnValue(60_000);
   consumer.receiver.drain_credit();
   await new Promise(setImmediate);
   await cut(client);
