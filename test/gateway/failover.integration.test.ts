@@ -177,7 +177,10 @@ test("an outage marks a held message as redelivered, but does not fail it", asyn
   onTestFinished(() => second.crash());
   const consumer = await second.consume("orders");
   const received = await consumer.next();
-  expect([received.text, received.deliveryCount, countFailures()]).toEqual(["1", 2, 0]);
+  expect([received.text, received.deliveryCount]).toEqual(["1", 2]);
+  // After a slow reconnection the message comes from SQS, and counts until it is released.
+  await consumer.close();
+  await soon(countFailures).toBe(0);
 });
 
 test("reports a port that was taken during an outage, and opens it once it is free", async () => {

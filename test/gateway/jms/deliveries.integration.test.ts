@@ -149,9 +149,11 @@ describe("a connection that its client did not close", () => {
     const { broker, client, connect, service, countFailures } = gateway;
     broker.enqueue(numbered(2));
     await take(await client.consume("orders"), 2);
-    for (const connection of service.connections)
-      connection.close(new Refusal("unavailable", "a send is in doubt"));
+    const earlier = [...service.connections];
+    // Without a consumer, the messages would soon return to SQS, and their next receive would count.
     const next = await (await connect()).consume("orders");
+    for (const connection of earlier)
+      connection.close(new Refusal("unavailable", "a send is in doubt"));
     await take(next, 2);
     expect([describeAll(next), countFailures()]).toEqual([["m0#2", "m1#2"], 0]);
   });
@@ -226,8 +228,9 @@ describe("an AMQP link's default outcome", () => {
     const first = await client.createConsumer(failing);
     await first.take(3);
     await settle(await first.take(1), "accept");
-    await first.close();
+    // Without a consumer, the messages would soon return to SQS, and their next receive would count.
     const second = await client.createConsumer("orders");
+    await first.close();
     await second.take(2);
     expect([second.counts(), countFailures()]).toEqual([[2, 2], 0]);
   });
