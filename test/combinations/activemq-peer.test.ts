@@ -681,3 +681,113 @@ it("keeps the peer's durable subscription when a deployment stops creating its t
   expect((await admin.listDurables({ broker: "us" })).items).toHaveLength(1);
   expect(peer.listMessages()).toHaveLength(2);
 });
+
+const staticTopic = {
+  staticBridge: "true",
+  staticallyIncludedDestinations: "[topic://VirtualTopic.x]",
+};
+
+it.each([
+  ["is missing from a static bridge", staticTopic, everything, ["order"]],
+  ["is denied to the login", {}, ["topic://>"], ["order"]],
+  ["crosses", {}, everything, []],
+  [
+    "crosses on a static bridge",
+    { ...staticTopic, staticallyIncludedDestinations: `[topic://VirtualTopic.x, ${virtualQueue}]` },
+    everything,
+    [],
+  ],
+])("keeps or discards SpanMQ's copy if the target queue %s", async (_, properties, send, kept) => {
+  const users = [{ ...login, peer: true, send, consume: everything }];
+  const { us, connectPeer } = await start(allGrants, { users });
+  const handled: string[] = [];
+  await us.consume(virtualQueue, ({ text }) => void handled.push(text));
+  await us.subscribe("VirtualTopic.x", ignore);
+  const { client } = await connectPeer({ properties });
+  await sleep(60_000);
+
+  await client.send("topic://VirtualTopic.x", "order");
+  await sleep(30_000);
+
+  expect(handled).toEqual(kept);
+});
+
+it("forwards a static bridge's virtual topic, whose target queues do not cross", async () => {
+  const { us, connectPeer } = await start();
+  await us.consume(virtualQueue, ignore);
+  const peer = await connectPeer({ properties: staticTopic });
+  await sleep(60_000);
+
+  await us.publish("VirtualTopic.x", "order");
+  await sleep(10_000);
+
+  expect(peer.listMessages()).toHaveLength(1);
+});
+
+const withComposites = prepareWith({
+  virtualDestinations: [
+    { compositeQueue: "jobs", forwardTo: ["topic://prices"], forwardOnly: false },
+    { compositeTopic: "news", forwardTo: ["topic://prices"], forwardOnly: false },
+  ],
+});
+const copyOfJob = { originalDestination: { type: "queue", name: "jobs" } } as const;
+
+it.each([
+  ["drops a new copy", true, 0, []],
+  ["keeps a copy from before the link", true, 120_000, ["job"]],
+  ["keeps a one-way connector's copy", false, 0, ["job"]],
+])("%s if the source is a queue", async (_, isDuplex, ageMs, kept) => {
+  const { us, deploy, connectPeer } = await start();
+  await deploy(withComposites);
+  const handled: string[] = [];
+  await us.consume("jobs", ignore);
+  await us.subscribeDurable("prices", "audit", ({ text }) => void handled.push(text));
+  await sleep(60_000);
+  const { client } = await connectPeer({ isDuplex });
+  await sleep(60_000);
+
+  await client.send("topic://prices", "job", { ...copyOfJob, timestamp: Date.now() - ageMs });
+  await sleep(30_000);
+
+  expect(handled).toEqual(kept);
+});
+
+it("forwards the copy of a message that an application took while the connector was down", async () => {
+  const { us, deploy, connectPeer } = await start();
+  await deploy(withComposites);
+  const first = await connectPeer();
+  first.addConsumer("topic://prices", { clientId: "app", subscriptionName: "audit" });
+  await sleep(120_000);
+  first.client.crash();
+  await sleep(60_000);
+  const consumer = await us.consume("jobs", ignore);
+  await us.send("jobs", "job");
+  await sleep(30_000);
+  await consumer.close();
+  await sleep(60_000);
+
+  const second = await connectPeer({
+    properties: { staticallyIncludedDestinations: "[queue://jobs]" },
+  });
+  await sleep(60_000);
+
+  expect(second.listMessages().map(({ destination }) => destination?.name)).toEqual(["prices"]);
+});
+
+it("keeps the copies of an excluded topic that a wildcard matches, in both directions", async () => {
+  const { us, deploy, connectPeer } = await start();
+  await deploy(withComposites);
+  const handled: string[] = [];
+  await us.subscribe("topic://*", ({ text }) => void handled.push(text));
+  const peer = await connectPeer({ properties: { excludedDestinations: "[topic://news]" } });
+  peer.addConsumer("topic://*");
+  await sleep(120_000);
+
+  const originalDestination = { type: "topic", name: "news" } as const;
+  await peer.client.send("topic://prices", "from ActiveMQ", { originalDestination });
+  await us.publish("news", "from SpanMQ");
+  await sleep(30_000);
+
+  expect(handled).toContain("from ActiveMQ");
+  expect(peer.listMessages().map(({ destination }) => destination?.name)).toEqual(["prices"]);
+});

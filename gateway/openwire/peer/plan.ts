@@ -136,7 +136,8 @@ function selectPossible(
   });
 }
 
-function findObstacle(
+/** Says why the destination cannot cross in that direction, if it cannot. */
+export function findObstacle(
   scope: PeerScope,
   action: Action,
   destination: Destination,

@@ -14,8 +14,8 @@ import {
 import type { Message } from "../../../core/message/message.ts";
 import { resolvePolicy } from "../../../core/policy/policy.ts";
 import type { WireMessage } from "../codec/commands.ts";
-import { overlaps, selectCarried } from "./connector.ts";
-import type { Consumers, Outflow, Plan } from "./plan.ts";
+import { covers, overlaps, selectCarried } from "./connector.ts";
+import { type Consumers, findObstacle, type Outflow, type Plan } from "./plan.ts";
 import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
 
 /** A queue that the link carries, and the virtual destinations that copy messages into it. */
@@ -25,6 +25,8 @@ interface Target {
 }
 
 const ruleTypes = ["composite", "virtual-topic", "mirror"] as const;
+/** A new link's plan includes ActiveMQ's consumers after this time. */
+const firstReportMs = 2_000;
 
 /**
  * Keeps a virtual destination's targets from getting a message twice. ActiveMQ and SpanMQ each copy
@@ -43,6 +45,8 @@ export class VirtualCopies {
   readonly #openSink: (sink: Outflow) => Promise<void> | undefined;
   /** By key. A queue stays here without consumers, because it still collects copies. */
   readonly #targets = new Map<string, Target>();
+  /** The gateway does not know which consumers a queue had before this time. */
+  readonly #watchedSince = Date.now() + firstReportMs;
   #consumers: Consumers = { spanMq: [], activeMq: [] };
   #plan: Plan = { inflows: [], statics: [], outflows: [] };
 
@@ -106,6 +110,9 @@ export class VirtualCopies {
     const source = { kind: destination?.type ?? "queue", name: destination?.name ?? "" };
     if (findRules(this.#config, source).length === 0) return undefined;
     const openings = this.#listTargets(source).flatMap((target) => {
+      // If ActiveMQ's copy cannot cross, the queue's consumers in SpanMQ need SpanMQ's copy.
+      if (!this.#isStatic(target.queue) && findObstacle(this.#scope, "send", target.queue))
+        return [];
       const [key, queue] = [source, target.queue].map(toDestinationKey);
       this.#scope.warn(
         `${queue} gets ActiveMQ's copies of ${key}, and SpanMQ's are discarded. If ActiveMQ ` +
@@ -127,14 +134,17 @@ export class VirtualCopies {
     return openings.length > 0 ? Promise.all(openings) : undefined;
   }
 
-  dropsIncoming({ destination, originalDestination: original }: WireMessage): boolean {
+  dropsIncoming({ destination, originalDestination: original, timestamp }: WireMessage): boolean {
     if (destination?.type !== "topic") return false;
     const topic = { kind: destination.type, name: destination.name };
     const [mirrored] = listDirectSources(this.#config, "mirror", topic);
     const source = mirrored ?? (original && { kind: original.type, name: original.name });
     if (!source) return false;
     const { inflows, statics } = this.#plan;
-    return this.#isCopiedAgain(topic, source, [...inflows, ...statics], this.#consumers.activeMq);
+    const { isDuplex, followsDemand } = this.#scope.connector;
+    const isWatched = isDuplex && followsDemand && timestamp >= this.#watchedSince;
+    const rivals = isWatched ? this.#consumers.activeMq : undefined;
+    return this.#isCopiedAgain(topic, source, [...inflows, ...statics], rivals);
   }
 
   dropsOutgoing(message: Message): boolean {
@@ -150,28 +160,31 @@ export class VirtualCopies {
       return true;
     if (!source || !includes(this.#plan.outflows, source) || !this.allowsOutgoing(source))
       return false;
-    return this.#isCopiedAgain(destination, source, this.#plan.outflows, this.#consumers.spanMq);
+    const rivals = message.timestamp >= this.#watchedSince ? this.#consumers.spanMq : undefined;
+    return this.#isCopiedAgain(destination, source, this.#plan.outflows, rivals);
   }
 
   /**
    * Whether the other side makes the topic's copy by itself, because the source's message crosses.
    *
-   * @param rivals The consumers on the side that made this copy.
+   * @param rivals The consumers on the side that made this copy, if they are known for that time.
    */
   #isCopiedAgain(
     topic: Destination,
     source: Destination,
     flows: readonly Demand[],
-    rivals: readonly Demand[],
+    rivals: readonly Demand[] | undefined,
   ): boolean {
     const isSource = listCrossingSources(this.#config, topic).some((each) =>
       overlaps(each, source),
     );
     if (!isSource || !includes(flows, source)) return false;
+    // A wildcard can match an excluded source, whose messages do not cross.
+    if (selectCarried(this.#scope.connector, source).length === 0) return false;
     const durables = flows.filter(({ isDurable }) => isDurable);
     const alwaysCrosses =
       source.kind === "queue"
-        ? !includes(rivals, source)
+        ? rivals !== undefined && !includes(rivals, source)
         : includes(durables, source) || !includes(durables, topic);
     const [key, sourceKey] = [topic, source].map(toDestinationKey);
     this.#scope.warn(
@@ -184,6 +197,10 @@ export class VirtualCopies {
     return alwaysCrosses;
   }
 
+  #isStatic(queue: Destination): boolean {
+    return this.#scope.connector.staticallyIncluded.some((each) => covers(each, queue));
+  }
+
   #listTargets(source: Destination): Target[] {
     return [...this.#targets.values()].filter(({ sources }) =>
       sources.some((each) => overlaps(each, source)),
@@ -194,6 +211,7 @@ export class VirtualCopies {
     const { connection, connector } = this.#scope;
     if (destination.kind !== "queue") return;
     for (const queue of selectCarried(connector, destination)) {
+      if (!connector.followsDemand && !this.#isStatic(queue)) continue;
       const sources = listCrossingSources(this.#config, queue);
       const mayCross = (["send", "consume"] as const).some((action) =>
         connection.rights.allows(action, queue),
