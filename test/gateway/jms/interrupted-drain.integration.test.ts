@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import type { Broker } from "../../../gateway/jms/broker.ts";
 import { soon, startGateway } from "./fake-gateway.ts";
 import { acceptIn, type JmsClient } from "./jms-client.ts";
 
@@ -20,7 +21,8 @@ async function cutDuringRollback(product = "QpidJMS") {
   const consumer = await client.createConsumer("orders", { name, credit: 5 });
   await acceptIn(transactionId, await consumer.take(1));
   // As after a recent send, an ordinary drain waits for a message. No pause of the process ends it.
-  vi.spyOn(gateway.service.broker.recentSends, "getRemainingMs").mockReturnValue(60_000);
+  const { recentSends } = gateway.service.broker as Broker;
+  vi.spyOn(recentSends, "getRemainingMs").mockReturnValue(60_000);
   consumer.receiver.drain_credit();
   await new Promise(setImmediate);
   await cut(client);
