@@ -6,6 +6,7 @@ import { describeFailure } from "../../core/error-text.ts";
 import { isRefusal, Refusal } from "../errors.ts";
 import { estimatePendingMemory } from "../memory.ts";
 import type { Broker } from "./broker.ts";
+import { RecentMap } from "./consuming/recent-map.ts";
 import { hasSchedule, withPublisher } from "./sending/jms-options.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
@@ -25,10 +26,11 @@ export class Outbox {
   readonly #drop: (error: Error) => void;
   readonly #onRoom: () => void;
   readonly #lastByGroup = new Map<string, Promise<SendResult>>();
+  /** The FIFO groups whose last send has failed. */
+  readonly #failedGroups = new RecentMap<true>();
   #pendingCount = 0;
   #pendingBytes = 0;
   #hasDoubt = false;
-  #hasFailedGroup = false;
 
   /**
    * @param drop Ends the connection after a send whose result is unknown.
@@ -69,17 +71,17 @@ export class Outbox {
    * Resolves when AWS has answered. Never rejects.
    *
    * @param isLate The connection has already ended. A FIFO message is then skipped if an earlier
-   * one has failed, so that it cannot overtake that one.
+   * one of its group has failed, so that it cannot overtake that one.
    */
   async send(message: Outgoing, isLate = false): Promise<SendResult> {
     if (this.#handOver(message)) return accepted;
-    const isFifo = isFifoDestination(message.destination);
-    if (isFifo && isLate && this.#hasFailedGroup) return skipped;
+    const group = isFifoDestination(message.destination) ? toGroupKey(message) : undefined;
+    if (group && isLate && this.#failedGroups.has(group)) return skipped;
     const bytes = estimatePendingMemory(message.memoryBytes);
     this.#pendingCount += 1;
     this.#pendingBytes += bytes;
     this.#broker.budgets.sends.take(bytes);
-    const result = await (isFifo ? this.#sendInOrder(message) : this.#sendInBatch(message));
+    const result = await (group ? this.#sendInOrder(message, group) : this.#sendInBatch(message));
     this.#pendingCount -= 1;
     this.#pendingBytes -= bytes;
     this.#broker.budgets.sends.release(bytes);
@@ -105,8 +107,7 @@ export class Outbox {
   }
 
   /** After a failure, the messages that wait behind it fail too, so that they do not overtake it. */
-  async #sendInOrder(message: Outgoing): Promise<SendResult> {
-    const key = JSON.stringify([message.destination, message.options.groupId || ""]);
+  async #sendInOrder(message: Outgoing, key: string): Promise<SendResult> {
     const previous = this.#lastByGroup.get(key);
     const current =
       previous !== undefined
@@ -114,7 +115,8 @@ export class Outbox {
         : this.#sendNow(message);
     this.#lastByGroup.set(key, current);
     const result = await current;
-    this.#hasFailedGroup ||= result.status !== "accepted";
+    if (result.status === "accepted") this.#failedGroups.delete(key);
+    else this.#failedGroups.set(key, true);
     if (this.#lastByGroup.get(key) === current) this.#lastByGroup.delete(key);
     return result;
   }
@@ -153,6 +155,10 @@ const skipped: SendResult = {
     "the message was not sent, because an earlier message of its FIFO group failed",
   ),
 };
+
+function toGroupKey({ destination, options }: Outgoing): string {
+  return JSON.stringify([destination, options.groupId || ""]);
+}
 
 /** Whether the failure proves that the broker does not have the message. */
 function isCertain(error: unknown): boolean {
