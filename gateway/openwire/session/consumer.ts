@@ -10,6 +10,7 @@ import { ackTypes, type CommandOf } from "../codec/commands.ts";
 import { shouldRetryDuplicate } from "../codec/dialect.ts";
 import { AckWatch } from "./ack-watch.ts";
 import { Dispatcher } from "./dispatcher.ts";
+import { formatProducerKey } from "./messages.ts";
 import { readRejection } from "./rejection.ts";
 import type { Receiver, SessionScope } from "./scope.ts";
 
@@ -138,6 +139,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     const last = this.#dispatcher.readSequence(ack.lastMessageId);
     if (last === undefined) return false;
     this.#watch.noteAck(ack);
+    if (ack.ackType === ackTypes.poison && !this.#unsettled.has(last)) this.#reportSkipped(ack);
     // As in ActiveMQ, the client's own redeliveries count only while it holds the message.
     if (ack.ackType === ackTypes.delivered || ack.ackType === ackTypes.redelivered)
       this.#widenWindow(last);
@@ -185,7 +187,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
    */
   #acknowledgeTopic(ack: MessageAck, last: number): void {
     const range = this.#select(ack, last);
-    if (this.#mayLoseUnseen(range)) checkCount(ack, range);
+    if (this.#mayLoseUnseen(ack, range, last)) checkCount(ack, range);
     for (const dispatched of range) this.#settle(dispatched, "accepted");
     for (const dispatched of this.#prefetched) {
       if (dispatched.sequence > last) break;
@@ -194,10 +196,16 @@ export class MessageConsumer implements Receiver, ConsumerSink {
     }
   }
 
-  /** Whether the range's last message can have overtaken one that outlasts its subscriber. */
-  #mayLoseUnseen(range: readonly Dispatched[]): boolean {
+  /**
+   * Whether the range's newest message can have overtaken one that outlasts its subscriber. A range
+   * that runs backwards proves a reordering, for example by `jms.nonBlockingRedelivery`.
+   */
+  #mayLoseUnseen(ack: MessageAck, range: readonly Dispatched[], last: number): boolean {
+    const isReversed = (this.#dispatcher.readSequence(ack.firstMessageId) ?? 0) > last;
     const lastPriority = range.at(-1)?.priority ?? 0;
-    return range.some((each) => each.priority < lastPriority && !this.#endsWithSubscriber(each));
+    return range.some(
+      (each) => (isReversed || each.priority < lastPriority) && !this.#endsWithSubscriber(each),
+    );
   }
 
   #select({ ackType, firstMessageId }: MessageAck, last: number): Dispatched[] {
@@ -234,15 +242,24 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   }
 
   #reject(ack: MessageAck, dispatched: Dispatched): void {
-    const rejection = readRejection(ack);
-    if (dispatched.held) dispatched.held.rejection = rejection;
-    else {
-      const text =
-        `message ${dispatched.messageId} of ${this.#info.destination.name} is discarded without a ` +
-        `dead letter, because its subscriber had stalled with a large backlog: ${rejection.message}`;
-      this.#session.connection.broker.context.onProblem(createWarning("MESSAGE_DISCARDED", text));
-    }
+    const { held, messageId } = dispatched;
+    if (held) held.rejection = readRejection(ack);
+    else this.#reportDiscarded(ack, messageId, "had stalled with a large backlog");
     this.#settle(dispatched, "refused");
+  }
+
+  /** Reports the rejection of a message that `#acknowledgeTopic` has accepted with a later one. */
+  #reportSkipped(ack: MessageAck): void {
+    const id = ack.lastMessageId;
+    if (id && this.#consumer.destination.kind.endsWith("topic"))
+      this.#reportDiscarded(ack, id.text ?? formatProducerKey(id), "had acknowledged a later one");
+  }
+
+  #reportDiscarded(ack: MessageAck, messageId: string, reason: string): void {
+    const text =
+      `message ${messageId} of ${this.#info.destination.name} is discarded without a dead ` +
+      `letter, because its subscriber ${reason}: ${readRejection(ack).message}`;
+    this.#session.connection.broker.context.onProblem(createWarning("MESSAGE_DISCARDED", text));
   }
 
   #settle(dispatched: Dispatched, outcome: Outcome): void {
@@ -264,7 +281,12 @@ export class MessageConsumer implements Receiver, ConsumerSink {
       this.#forget(dispatched);
       held.settle(outcome);
     };
-    this.#session.connection.transactions.addOutcome(id, { ...held, settle }, "accepted");
+    const acceptSoon = (defersDelete?: boolean): void => {
+      this.#forget(dispatched);
+      held.acceptSoon(defersDelete);
+    };
+    const input = { ...held, settle, acceptSoon };
+    this.#session.connection.transactions.addOutcome(id, input, "accepted");
   }
 
   /**

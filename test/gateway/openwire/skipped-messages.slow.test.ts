@@ -3,7 +3,7 @@ import { startNetwork } from "../../../local/network.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
 import { failure } from "./start.ts";
 
-const topics = ["reordered", "same", "lower", "ordinary"];
+const topics = ["reordered", "reversed", "same", "lower", "ordinary"];
 const network = await startNetwork(
   { network: "shop", brokers: { us: { region: "us-east-1", topics } } },
   { gateway: { openwirePort: 0 } },
@@ -38,6 +38,16 @@ test("a durable subscription keeps a message that one of higher priority has ove
   const { subscriber } = await subscribe("reordered", "all");
   const messages = await Promise.all([subscriber.next(), subscriber.next(), subscriber.next()]);
   expect(messages.map(({ text }) => text).sort()).toEqual(["m0", "m1", "m2"]);
+});
+
+test("a durable subscription keeps a message that waits for a non-blocking redelivery", async () => {
+  const { client, subscriber } = await subscribe("reversed", "all");
+  for (const body of ["m0", "m1", "m2"]) await client.send("topic://reversed", body);
+  const messages = await Promise.all([subscriber.next(), subscriber.next(), subscriber.next()]);
+  // The first two have failed, and the client has redelivered only the first, after the third.
+  subscriber.ack([messages[2], messages[0]]);
+  await client.sync();
+  expect(client.errors).toMatchObject([failure("JMSException", "2 messages that spans 3")]);
 });
 
 test.for<[string, string, number[], string?]>([
