@@ -25,7 +25,6 @@ const maxPrefetchSize = 100_000;
 interface Dispatched {
   readonly sequence: number;
   readonly messageId: string;
-  readonly priority: number;
   readonly bytes: number;
   /** Absent once the gateway has stopped holding a non-durable subscriber's message. */
   held: HeldMessage | undefined;
@@ -87,8 +86,7 @@ export class MessageConsumer implements Receiver, ConsumerSink {
 
   deliver(frame: Buffer, held: HeldMessage): void {
     const sequence = this.#dispatcher.lastSequence;
-    const { id: messageId, priority } = held.message;
-    const dispatched = { sequence, messageId, priority, bytes: frame.length, held };
+    const dispatched = { sequence, messageId: held.message.id, bytes: frame.length, held };
     this.#unsettled.set(sequence, dispatched);
     this.#prefetched.add(dispatched);
     this.#watch.add(frame.length);
@@ -181,31 +179,19 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   }
 
   /**
-   * Accepts a range that exceeds its count, unless that could lose a message. DUPS_OK_ACKNOWLEDGE
-   * skips a message whose listener threw, and leaves it out of the count. A skipped message before
-   * the range is redelivered after a durable subscriber closes, as in ActiveMQ.
+   * DUPS_OK_ACKNOWLEDGE skips a message whose listener threw, and leaves it out of the count. As in
+   * ActiveMQ, only an ordinary subscriber's range can exceed its count. A skipped message before the
+   * range is redelivered after a durable subscriber closes.
    */
   #acknowledgeTopic(ack: MessageAck, last: number): void {
     const range = this.#select(ack, last);
-    if (this.#mayLoseUnseen(ack, range, last)) checkCount(ack, range);
+    if (!range.every((each) => this.#endsWithSubscriber(each))) checkCount(ack, range);
     for (const dispatched of range) this.#settle(dispatched, "accepted");
     for (const dispatched of this.#prefetched) {
       if (dispatched.sequence > last) break;
       if (this.#endsWithSubscriber(dispatched)) this.#settle(dispatched, "accepted");
       else this.#prefetched.delete(dispatched);
     }
-  }
-
-  /**
-   * Whether the range's newest message can have overtaken one that outlasts its subscriber. A range
-   * that runs backwards proves a reordering, for example by `jms.nonBlockingRedelivery`.
-   */
-  #mayLoseUnseen(ack: MessageAck, range: readonly Dispatched[], last: number): boolean {
-    const isReversed = (this.#dispatcher.readSequence(ack.firstMessageId) ?? 0) > last;
-    const lastPriority = range.at(-1)?.priority ?? 0;
-    return range.some(
-      (each) => (isReversed || each.priority < lastPriority) && !this.#endsWithSubscriber(each),
-    );
   }
 
   #select({ ackType, firstMessageId }: MessageAck, last: number): Dispatched[] {
@@ -322,12 +308,14 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   }
 }
 
-/** Throws if the client has reordered its messages, so the application has not seen them all. */
+/** Throws if the range includes a message that the application has not seen, or has failed. */
 function checkCount({ messageCount }: MessageAck, range: readonly Dispatched[]): void {
   if (range.length <= messageCount) return;
   throw unsupported(
     `an acknowledgement of ${messageCount} messages that spans ${range.length}`,
-    "turn off jms.messagePrioritySupported, or use INDIVIDUAL_ACKNOWLEDGE",
+    "the client has skipped a message, because of jms.messagePrioritySupported, " +
+      "jms.nonBlockingRedelivery or a listener that threw in DUPS_OK_ACKNOWLEDGE. " +
+      "Use AUTO_ACKNOWLEDGE or INDIVIDUAL_ACKNOWLEDGE",
   );
 }
 

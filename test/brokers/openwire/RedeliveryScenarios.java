@@ -4,6 +4,7 @@ import jakarta.jms.*;
 import java.util.HashSet;
 import java.util.TreeSet;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.ActiveMQMessageConsumer;
@@ -61,10 +62,23 @@ class RedeliveryScenarios extends Scenario {
     observed.add(texts.size());
   }
 
+  /** A durable subscription keeps the whole range, because its count is wrong. */
+  void lazyDurableSubscriberThrows() throws Exception {
+    var connection = connect("clientID=" + name(), "prefetchPolicy.all=10");
+    var errors = collectErrors(connection);
+    var count = new AtomicInteger();
+    open(connection, DUPS_OK_ACKNOWLEDGE).createDurableSubscriber(topic(), "s").setMessageListener(message -> {
+      if (count.incrementAndGet() == 2) throw new RuntimeException("The listener fails.");
+    });
+    send(topic(), number(6));
+    observed.add(take(errors) != null);
+    attempt(connection::close);
+    receiveKept(6);
+  }
+
   /** The acknowledged range includes "skipped", which waits in the client behind "urgent". */
   void durableSubscriberReorders() throws Exception {
-    var options = new String[] {"clientID=" + name(), "messagePrioritySupported=true"};
-    var connection = connect(options);
+    var connection = connect("clientID=" + name(), "messagePrioritySupported=true");
     var errors = collectErrors(connection);
     var subscriber = (ActiveMQMessageConsumer)
         open(connection, CLIENT_ACKNOWLEDGE).createDurableSubscriber(topic(), "s");
@@ -78,10 +92,14 @@ class RedeliveryScenarios extends Scenario {
     receive(subscriber).acknowledge();
     observed.add(take(errors) != null);
     attempt(connection::close);
+    receiveKept(3);
+  }
 
-    var next = open(AUTO_ACKNOWLEDGE, options).createDurableSubscriber(topic(), "s");
+  /** Reopens the durable subscription, and records its messages' texts in alphabetical order. */
+  private void receiveKept(int count) throws JMSException {
+    var subscriber = open(AUTO_ACKNOWLEDGE, "clientID=" + name()).createDurableSubscriber(topic(), "s");
     var texts = new TreeSet<String>();
-    for (Message message; texts.size() < 3 && (message = next.receive(ARRIVAL_MS)) != null; ) {
+    for (Message message; texts.size() < count && (message = subscriber.receive(ARRIVAL_MS)) != null; ) {
       texts.add(((TextMessage) message).getText());
     }
     observed.addAll(texts);

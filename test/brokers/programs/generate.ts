@@ -150,7 +150,12 @@ class StepWriter {
   #addConsumer({ connect }: Application, session: Session): void {
     if (session.consumers.length >= (session.hasListener ? 1 : 2)) return;
     const destination = this.#pickDestination();
-    const isDurable = isTopic(destination) && connect.clientId !== undefined;
+    // If such a listener throws, ActiveMQ refuses a durable subscriber's next acknowledgement.
+    const skipsFailures =
+      this.#settings.client === "activemq-client" &&
+      session.mode === "dups-ok" &&
+      session.hasListener;
+    const isDurable = isTopic(destination) && connect.clientId !== undefined && !skipsFailures;
     const consumer: OpenConsumer = {
       type: "openConsumer",
       session: session.name,

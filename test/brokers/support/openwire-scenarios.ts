@@ -19,6 +19,7 @@ export const sameResults: Record<string, unknown[]> = {
   closeBesideBusyConsumer: ["newer#1", "a#1", "b#1"],
   lazySubscriberThrows: [30],
   durableSubscriberReorders: ["first#1", "urgent#1", true, "first", "skipped", "urgent"],
+  lazyDurableSubscriberThrows: [true, "0", "1", "2", "3", "4", "5"],
   connectionForEachMessage: [6],
   poisonAlternates: [3],
   delay: ["a#1", true],
