@@ -16,6 +16,7 @@ export { closeAbandonedConnection } from "./consumer/abandoned.ts";
 export { browseQueue } from "./consumer/browse.ts";
 export { decodeRecord, listSources } from "./consumer/consumer.ts";
 export { removeDurable, toDurableKey, toSubscriptionKey } from "./consumer/durable.ts";
+export { readFixedSettings } from "./consumer/fixed-settings.ts";
 export { waitUntilReady } from "./consumer/ready.ts";
 export {
   type Delivery,

@@ -21,7 +21,7 @@ export class FixedSettings {
   constructor(spec: ConsumerSpec, config: BrokerConfig) {
     this.#spec = spec;
     this.#config = config;
-    this.#initial = readSettings(spec, config);
+    this.#initial = readFixedSettings(spec, config);
   }
 
   /**
@@ -29,7 +29,7 @@ export class FixedSettings {
    * home needs no restart, because that broker still attracts messages for the consumer.
    */
   findChange(): SpanMqError | undefined {
-    const changed = Object.entries(readSettings(this.#spec, this.#config))
+    const changed = Object.entries(readFixedSettings(this.#spec, this.#config))
       .filter(([key, value]) => value !== this.#initial[key] && !this.#reported.has(key))
       .filter(([key, value]) => key in this.#initial && (key !== "home" || value !== ""))
       .map(([key]) => key);
@@ -44,7 +44,11 @@ export class FixedSettings {
   }
 }
 
-function readSettings(spec: ConsumerSpec, config: BrokerConfig): Record<string, string> {
+/** Returns the settings that a consumer would keep if it started now. */
+export function readFixedSettings(
+  spec: ConsumerSpec,
+  config: BrokerConfig,
+): Record<string, string> {
   const destination = toDestination(spec.destination);
   const homed = listIncludedQueues(config, destination);
   const queues = splitComposite(destination).filter(({ kind }) => kind === "queue");

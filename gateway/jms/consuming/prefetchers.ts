@@ -4,6 +4,7 @@ import {
   ConsumerRegistry,
   createConnectionId,
   flowControlOption,
+  readFixedSettings,
   removeDurable,
   TaskSet,
   waitUntil,
@@ -126,9 +127,7 @@ export class Prefetchers {
     if (usesFeed(request)) return this.feeds.subscribe(request.destination, request.selector);
     const subject = toSubjectKey(request.durable ?? request.destination);
     const isReusable = request.durable !== undefined || this.#isShareable(request);
-    const listsIds = this.#findSelectionMode(request) === "correlation-ids";
-    const shared = listsIds ? { ...request, selector: undefined, listsIds } : request;
-    const key = isReusable ? JSON.stringify({ ...shared, user: undefined }) : createConnectionId();
+    const key = isReusable ? this.#toSharingKey(request) : createConnectionId();
     const joinsMembers = request.isShared && this.#running.has(key);
     if (request.durable && !joinsMembers) this.checkUnused(request.durable);
     const running = this.#running.get(key) ?? this.#start(key, subject, request, isReusable);
@@ -181,6 +180,15 @@ export class Prefetchers {
     for (const key of this.#running.keys()) this.#stop(key);
     this.beginShutdown();
     await Promise.all([this.feeds.close(), this.#lifetimes.drain()]);
+  }
+
+  /** Includes the fixed settings, so that a new consumer joins no prefetcher that needs a restart. */
+  #toSharingKey(request: PrefetcherRequest): string {
+    const listsIds = this.#findSelectionMode(request) === "correlation-ids";
+    const shared = listsIds ? { ...request, selector: undefined, listsIds } : request;
+    const spec = { id: "", destination: toDestinationKey(request.destination), priority: 0 };
+    const settings = readFixedSettings(spec, this.#context.config);
+    return JSON.stringify({ ...shared, user: undefined, settings });
   }
 
   #isShareable({ destination, exclusive }: PrefetcherRequest): boolean {
