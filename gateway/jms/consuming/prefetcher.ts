@@ -345,7 +345,7 @@ export class Prefetcher implements FlowControl {
   }
 
   #scheduleReturn(): void {
-    if (this.#options.isTemporary || this.#returnTimer || this.#waiting.length === 0) return;
+    if (this.#returnTimer || this.#waiting.length === 0) return;
     this.#returnTimer = setTimeout(() => {
       this.#returnTimer = undefined;
       for (const entry of this.#waiting.splice(0))

@@ -1,4 +1,5 @@
 import type { SpanMqMessage } from "../../../client/index.ts";
+import { isExpired } from "../../../core/routing/expiry.ts";
 import type { ReaderObserver } from "./held-message.ts";
 import type { Entry } from "./verdicts.ts";
 
@@ -26,6 +27,7 @@ export type Obstacle = "no-credit" | "busy-owner" | "unwanted";
 
 interface ReturnOptions {
   readonly isTopic: boolean;
+  readonly isTemporary?: boolean;
   giveBack(entry: Entry, delayMs: number): void;
   /** Called for the first message that keeps coming back although no reader wants it. */
   onStuck?: ((received: SpanMqMessage) => void) | undefined;
@@ -42,10 +44,18 @@ export class Returns {
 
   /** Returns false if the message goes on waiting in its prefetcher. */
   tryReturn(entry: Entry, obstacle: Obstacle, observer: ReaderObserver | undefined): boolean {
+    if (this.#options.isTemporary) return this.#returnIfExpired(entry);
     const waitedMs = Date.now() - entry.waitingSince;
     if (obstacle === "unwanted") return waitedMs >= maxUnwantedMs && this.#pass(entry, observer);
     const limitMs = obstacle === "busy-owner" ? maxOwnerWaitMs : maxWaitMs;
     if (waitedMs < limitMs || this.#options.isTopic) return false;
+    this.#options.giveBack(entry, 0);
+    return true;
+  }
+
+  /** A temporary destination has no consumers elsewhere, but late replies must not fill it. */
+  #returnIfExpired(entry: Entry): boolean {
+    if (!isExpired(entry.message, Date.now())) return false;
     this.#options.giveBack(entry, 0);
     return true;
   }

@@ -202,6 +202,23 @@ test("does not mark a reply as redelivered because it found the buffer full", as
   expect(delivered.map(({ deliveryCount }) => deliveryCount)).toEqual([1]);
 });
 
+test("makes room in a temporary queue when replies that no consumer wants expire", async () => {
+  const { prefetcher, delivered } = startPrefetcher(10, { isTemporary: true });
+  Object.assign(prefetcher.listReaders()[0] ?? {}, {
+    accepts: ({ id }: { id: string }) => id === "awaited",
+  });
+  const handle = (message: typeof large) => prefetcher.handle(toReceivedMessage(message, 1));
+  void handle(aMessage({ id: "lasting" }));
+  const late = ["a", "b"].map((id) => handle({ ...large, id, expiration: 10_000 }));
+  await advance(9_000);
+  expect(prefetcher.isFull).toBe(true);
+  await advance(3_000);
+  void handle(aMessage({ id: "awaited" }));
+  expect(delivered).toHaveLength(1);
+  expect(prefetcher.listHeld().map(({ message }) => message.id)).toEqual(["lasting", "awaited"]);
+  expect(await Promise.all(late)).toEqual([{ later: 0 }, { later: 0 }]);
+});
+
 test.for([
   ["a queue's consumer", false, true],
   ["no topic subscriber", true, false],
