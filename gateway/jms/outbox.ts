@@ -19,6 +19,8 @@ export type SendResult =
   | { readonly status: "accepted" }
   | { readonly status: "rejected" | "in-doubt"; readonly error: unknown };
 
+type LastSends = Map<string, Promise<SendResult>>;
+
 /** Sends the messages of one connection. Those of one FIFO group keep their order. */
 export class Outbox {
   readonly connectionId: string;
@@ -72,8 +74,9 @@ export class Outbox {
    *
    * @param isLate The connection has already ended. A FIFO message is then skipped if an earlier
    * one of its group has failed, so that it cannot overtake that one.
+   * @param last The send that a message must follow, by FIFO group.
    */
-  async send(message: Outgoing, isLate = false): Promise<SendResult> {
+  async send(message: Outgoing, isLate = false, last = this.#lastByGroup): Promise<SendResult> {
     if (this.#handOver(message)) return accepted;
     const group = isFifoDestination(message.destination) ? toGroupKey(message) : undefined;
     if (group && isLate && this.#failedGroups.has(group)) return skipped;
@@ -81,12 +84,32 @@ export class Outbox {
     this.#pendingCount += 1;
     this.#pendingBytes += bytes;
     this.#broker.budgets.sends.take(bytes);
-    const result = await (group ? this.#sendInOrder(message, group) : this.#sendInBatch(message));
+    const result = await (group
+      ? this.#sendInOrder(message, group, last)
+      : this.#sendInBatch(message));
     this.#pendingCount -= 1;
     this.#pendingBytes -= bytes;
     this.#broker.budgets.sends.release(bytes);
     this.#onRoom();
     return result;
+  }
+
+  /**
+   * Sends the messages that `ready` resolves with, in the place that `planned` has now. Later sends
+   * to those FIFO groups wait for them. `ready` must not reject.
+   */
+  async sendWhenReady(planned: Outgoing[], ready: Promise<Outgoing[]>): Promise<SendResult[]> {
+    const own: LastSends = new Map();
+    const started = ready.then((messages) => messages.map((each) => this.send(each, false, own)));
+    const ordered = planned.filter(({ destination }) => isFifoDestination(destination));
+    for (const key of new Set(ordered.map(toGroupKey))) {
+      const previous = this.#lastByGroup.get(key);
+      if (previous !== undefined) own.set(key, previous);
+      const last = started.then(() => own.get(key) ?? accepted);
+      this.#lastByGroup.set(key, last);
+      void last.then(() => this.#lastByGroup.get(key) === last && this.#lastByGroup.delete(key));
+    }
+    return Promise.all(await started);
   }
 
   #handOver(message: Outgoing): boolean {
@@ -107,17 +130,17 @@ export class Outbox {
   }
 
   /** After a failure, the messages that wait behind it fail too, so that they do not overtake it. */
-  async #sendInOrder(message: Outgoing, key: string): Promise<SendResult> {
-    const previous = this.#lastByGroup.get(key);
+  async #sendInOrder(message: Outgoing, key: string, last: LastSends): Promise<SendResult> {
+    const previous = last.get(key);
     const current =
       previous !== undefined
         ? previous.then(({ status }) => (status === "accepted" ? this.#sendNow(message) : skipped))
         : this.#sendNow(message);
-    this.#lastByGroup.set(key, current);
+    last.set(key, current);
     const result = await current;
     if (result.status === "accepted") this.#failedGroups.delete(key);
     else this.#failedGroups.set(key, true);
-    if (this.#lastByGroup.get(key) === current) this.#lastByGroup.delete(key);
+    if (last.get(key) === current) last.delete(key);
     return result;
   }
 

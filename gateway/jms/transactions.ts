@@ -157,11 +157,16 @@ export class Transactions {
     const replies = outputs.filter(({ destination }) => temporaries.has(destination));
     for (const { destination, body, options } of replies)
       checkMessage(context, destination, body, options);
-    const result = await table.write(
+    const remote = outputs.filter(({ destination }) => !temporaries.has(destination));
+    const writing = table.write(
       consumed.map(({ message }) => message.message),
-      outputs.filter(({ destination }) => !temporaries.has(destination)),
+      remote,
       this.#outbox.connectionId,
     );
+    const stored = writing.then((each) => ("outputs" in each ? each.outputs : [])).catch(() => []);
+    // A client can send again before the commit's answer, and that must not overtake the outputs.
+    const sending = this.#outbox.sendWhenReady(remote, stored);
+    const result = await writing;
     if (result.status === "unanswered") {
       this.#drop(result.error);
       await sleep(lateWriteMs);
@@ -170,8 +175,7 @@ export class Transactions {
     }
     if (result.status === "stored") {
       const send = (message: Outgoing): Promise<SendResult> => this.#outbox.send(message);
-      const results = await Promise.all(result.outputs.map(send));
-      const [failure] = results.filter((each) => each.status !== "accepted");
+      const [failure] = (await sending).filter((each) => each.status !== "accepted");
       table.finish(result.commit, failure?.error);
       for (const each of await Promise.all(replies.map(send)))
         if (each.status !== "accepted") this.#reportLostReply(each.error);
