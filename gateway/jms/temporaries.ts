@@ -10,6 +10,7 @@ import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
 import type { DeliveryCounts } from "./consuming/delivery-counts.ts";
 import { Prefetcher } from "./consuming/prefetcher.ts";
+import { unselectedReplyError } from "./consuming/problems.ts";
 import { HandOver, type Recipient } from "./hand-over.ts";
 import type { Outgoing } from "./sending/outgoing.ts";
 
@@ -163,6 +164,7 @@ export class Temporaries {
       isTopic: method === "subscribe",
       isTemporary: true,
       subscription: method === "subscribe" ? String(++this.#subscriberCount) : "",
+      onStuck: (received) => this.#context.onProblem(unselectedReplyError(received)),
       onUnused() {
         if (method === "consume") return;
         recipients.delete(recipient);

@@ -45,7 +45,7 @@ export interface PrefetcherOptions {
   readonly onNewGroup?: ((destination: Destination) => void) | undefined;
   /** Called when the last reader has left. */
   onUnused(): void;
-  /** Called for the first message that keeps coming back although no reader wants it. */
+  /** Called for the first message that no reader has wanted for about a minute. */
   onStuck?(received: SpanMqMessage): void;
 }
 

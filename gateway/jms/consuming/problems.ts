@@ -6,6 +6,14 @@ import { createWarning } from "../../warning.ts";
 import { readCamelPrefix } from "./camel-ids.ts";
 import type { SelectionMode } from "./selection-mode.ts";
 
+export function unselectedReplyError({ id, destination }: SpanMqMessage): Error {
+  return createWarning(
+    "MESSAGE_UNDELIVERABLE",
+    `no consumer has selected reply ${id} of ${destination} for a minute. Such replies can fill ` +
+      "a temporary destination and block later ones: give replies a time to live",
+  );
+}
+
 export function stuckMessageError(
   { id, destination, correlationId }: SpanMqMessage,
   mode: SelectionMode | undefined,

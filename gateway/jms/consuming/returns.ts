@@ -21,6 +21,8 @@ const maxUnwantedDelayMs = 30_000;
 const maxLateReplyDelayMs = 900_000;
 /** After this many receives, an unwanted message has found no consumer for about a minute. */
 const stuckReceiveCount = 10;
+/** An unwanted message of a temporary destination is not received again, so its wait is timed. */
+const stuckWaitMs = 60_000;
 
 /** What keeps a message in its prefetcher. */
 export type Obstacle = "no-credit" | "busy-owner" | "unwanted";
@@ -29,7 +31,7 @@ interface ReturnOptions {
   readonly isTopic: boolean;
   readonly isTemporary?: boolean;
   giveBack(entry: Entry, delayMs: number): void;
-  /** Called for the first message that keeps coming back although no reader wants it. */
+  /** Called for the first message that no reader has wanted for about a minute. */
   onStuck?: ((received: SpanMqMessage) => void) | undefined;
 }
 
@@ -44,8 +46,12 @@ export class Returns {
 
   /** Returns false if the message goes on waiting in its prefetcher. */
   tryReturn(entry: Entry, obstacle: Obstacle, observer: ReaderObserver | undefined): boolean {
-    if (this.#options.isTemporary) return this.#returnIfExpired(entry);
     const waitedMs = Date.now() - entry.waitingSince;
+    if (this.#options.isTemporary) {
+      const isLasting = obstacle === "unwanted" && !entry.message.expiration;
+      if (isLasting && waitedMs >= stuckWaitMs) this.#reportStuck(entry);
+      return this.#returnIfExpired(entry);
+    }
     if (obstacle === "unwanted") return waitedMs >= maxUnwantedMs && this.#pass(entry, observer);
     const limitMs = obstacle === "busy-owner" ? maxOwnerWaitMs : maxWaitMs;
     if (waitedMs < limitMs || this.#options.isTopic) return false;
@@ -76,11 +82,14 @@ export class Returns {
   }
 
   #postpone(entry: Entry, maxDelayMs: number): void {
-    const { received } = entry;
-    if (!this.#hasReportedStuck && received.deliveryCount >= stuckReceiveCount) {
-      this.#hasReportedStuck = true;
-      this.#options.onStuck?.(received);
-    }
-    this.#options.giveBack(entry, Math.min(received.deliveryCount * 1_000, maxDelayMs));
+    const { deliveryCount } = entry.received;
+    if (deliveryCount >= stuckReceiveCount) this.#reportStuck(entry);
+    this.#options.giveBack(entry, Math.min(deliveryCount * 1_000, maxDelayMs));
+  }
+
+  #reportStuck({ received }: Entry): void {
+    if (this.#hasReportedStuck) return;
+    this.#hasReportedStuck = true;
+    this.#options.onStuck?.(received);
   }
 }

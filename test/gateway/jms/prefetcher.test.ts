@@ -220,6 +220,26 @@ test("makes room in a temporary queue when replies that no consumer wants expire
 });
 
 test.for([
+  ["no consumer selects", false, 0, ["a"]],
+  ["will expire", false, 600_000, []],
+  ["only wait for credit", true, 0, []],
+] as const)(
+  "reports a temporary queue's replies after a minute if they can fill it: those that %s",
+  async ([, isSelected, expiration, reported]) => {
+    const ids: string[] = [];
+    const onStuck = ({ id }: { id: string }) => ids.push(id);
+    const { prefetcher } = startPrefetcher(0, { isTemporary: true, onStuck });
+    Object.assign(prefetcher.listReaders()[0] ?? {}, { accepts: () => isSelected });
+    for (const id of ["a", "b"])
+      void prefetcher.handle(toReceivedMessage(aMessage({ id, expiration }), 1));
+    await advance(59_000);
+    expect(ids).toEqual([]);
+    await advance(60_000);
+    expect([ids, prefetcher.listHeld().length]).toEqual([reported, 2]);
+  },
+);
+
+test.for([
   ["a queue's consumer", false, true],
   ["no topic subscriber", true, false],
 ] as const)("makes %s the owner of a group", ([, isTopic, isOwner]) => {

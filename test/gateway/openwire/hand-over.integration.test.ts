@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Broker } from "../../../gateway/jms/broker.ts";
 import { createStompProtocol } from "../../../gateway/stomp/protocol.ts";
 import { numbered } from "../../client/fake-broker.ts";
@@ -38,6 +38,15 @@ test("a message that its consumer did not acknowledge keeps its place, and retur
   const third = await client.consume(address);
   await soon(() => read(third).toSorted()).toEqual(["a#3", "b#1"]);
   expect(broker.sentBodies).toEqual([]);
+});
+
+test("warns about a reply that no selector matches, because such replies fill the queue", async () => {
+  const { client, responder, address, listProblems } = await start();
+  await client.consume(address, { selector: "JMSCorrelationID = 'awaited'" });
+  await responder.send(address, "late");
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 60_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  await soon(listProblems).toContainEqual(expect.stringMatching(/no consumer.*time to live/));
 });
 
 test("a rejected or expired message is dead-lettered", async () => {
