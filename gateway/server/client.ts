@@ -73,6 +73,11 @@ export class Client implements Peer {
   }
 
   logIn(credentials: Buffer, answer: (refusal: Violation | undefined) => void): void {
+    // A pooled socket can log in again after it has ended. Nothing could answer, or resume reading.
+    if (this.#isClosing) {
+      this.#transport.stopReading();
+      return;
+    }
     const { logins, address } = this.#options;
     const verdict = logins.check(address, credentials, performance.now());
     this.user = verdict.user;
@@ -161,7 +166,7 @@ export class Client implements Peer {
 
   close(error?: Refusal): void {
     this.#hasSaidGoodbye ||= !error && this.#transport.isReading;
-    if (!error || !this.#isOpen) this.#transport.stopReading();
+    if (!error || !this.#isOpen || this.#isLoggingIn) this.#transport.stopReading();
     this.#end(error);
   }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { Refusal } from "../../../gateway/errors.ts";
 import type { OpenWireClient } from "../../support/openwire-client.ts";
 import { soon } from "../jms/fake-gateway.ts";
 import { failure, startOpenWire } from "./start.ts";
@@ -43,4 +44,16 @@ test("a socket carries only one connection at a time", async () => {
   await expect(client.request({ type: "ConnectionInfo", connectionId })).rejects.toMatchObject(
     failure("JMSException", "only one connection"),
   );
+});
+
+test("a login behind the end of its socket does not keep the gateway from stopping", async () => {
+  const { client, listener, service } = await startOpenWire({ users: [shop] });
+  const connectionId = { type: "ConnectionId", value: client.id } as const;
+  await client.request({ type: "RemoveInfo", objectId: connectionId, lastDeliveredSequence: -1 });
+
+  client.write({ type: "ConnectionInfo", connectionId, ...shop });
+  client.write({ type: "ShutdownInfo" });
+  listener.suspend(new Refusal("unavailable", "the broker is down"));
+
+  await soon(() => [listener.connectionCount, service.connections.size]).toEqual([0, 0]);
 });
