@@ -791,3 +791,22 @@ it("keeps the copies of an excluded topic that a wildcard matches, in both direc
   expect(handled).toContain("from ActiveMQ");
   expect(peer.listMessages().map(({ destination }) => destination?.name)).toEqual(["prices"]);
 });
+
+it("forwards nothing for a consumer that has left ActiveMQ during a cut", async () => {
+  const { us, connectPeer } = await start();
+  const handled: string[] = [];
+  await us.consume("jobs", ({ text }) => void handled.push(text), { priority: -1 });
+  const first = await connectPeer();
+  first.addConsumer("jobs");
+  await sleep(60_000);
+  first.client.crash();
+  await sleep(2_000);
+  await us.send("jobs", "job");
+  await sleep(5_000);
+
+  const second = await connectPeer();
+  await sleep(60_000);
+
+  expect(second.listMessages()).toHaveLength(0);
+  expect(handled).toEqual(["job"]);
+});

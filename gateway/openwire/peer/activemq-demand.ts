@@ -38,7 +38,7 @@ export class ActiveMqDemand {
     const connectionId = `ID:${scope.connection.id}`;
     this.#consumerId = { type: "ConsumerId", connectionId, sessionId: 1, value: 1 };
     for (const { demand } of earlier ? earlier.#consumers.values() : [])
-      if (!demand.isDurable) this.#keep(demand, reportMs);
+      if (!demand.isDurable) this.#keep({ ...demand, isUnconfirmed: true }, reportMs);
   }
 
   /**
@@ -77,9 +77,10 @@ export class ActiveMqDemand {
     );
     for (const [key, { until }] of this.#lingering)
       if (until <= Date.now()) this.#lingering.delete(key);
-    // A second subscription would let new messages overtake the backlog.
-    const others = [...this.#consumers.values(), ...this.#lingering.values()]
+    // Of equal demands, the plan keeps the last, so a reported consumer replaces an unconfirmed one.
+    const others = [...this.#lingering.values(), ...this.#consumers.values()]
       .map(({ demand }) => demand)
+      // A second subscription would let new messages overtake the backlog.
       .filter(({ destination }) => !usable.some((each) => covers(each.destination, destination)));
     return [...inherited, ...others];
   }

@@ -28,6 +28,7 @@ export class Forwarder implements ConsumerSink {
   #retryTimer: NodeJS.Timeout | undefined;
   #isStopping = false;
   #isOpen = false;
+  #isPaused = false;
 
   /**
    * @param owner Owns the consumer instead of the link's connection, so it can outlast the link.
@@ -50,7 +51,8 @@ export class Forwarder implements ConsumerSink {
 
   get credit(): number {
     const { prefetchSize } = this.#outlet.scope.connector;
-    return this.#isStopping ? 0 : Math.max(0, prefetchSize - this.#unanswered.size);
+    if (this.#isStopping || this.#isPaused) return 0;
+    return Math.max(0, prefetchSize - this.#unanswered.size);
   }
 
   onOpen(): void {
@@ -87,14 +89,21 @@ export class Forwarder implements ConsumerSink {
 
   /** Releases the unanswered messages, and keeps the consumer from ending with its link. */
   suspend(): void {
+    this.#isPaused = true;
     this.#outlet.scope.connection.receivers.delete(this.#consumer);
     for (const held of this.#unanswered.keys()) this.#consumer.settle(held, "released");
     this.#unanswered.clear();
   }
 
-  resume(outlet: Outlet): void {
+  /** Joins the next link, but stays paused. */
+  moveTo(outlet: Outlet): void {
     this.#outlet = outlet;
     outlet.scope.connection.receivers.add(this.#consumer);
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
     this.#consumer.resume();
   }
 

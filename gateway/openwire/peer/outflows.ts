@@ -70,7 +70,7 @@ export class Outflows {
     if (connection.hasEnded()) return;
     this.#outlet = outlet;
     this.#abortUnless(({ forwarder }) => isIntact && forwarder.isOpen);
-    for (const { forwarder } of this.#running.values()) forwarder.resume(outlet);
+    for (const { forwarder } of this.#running.values()) forwarder.moveTo(outlet);
   }
 
   /**
@@ -86,6 +86,8 @@ export class Outflows {
     for (const outflow of wanted.values())
       if (outflow.destination.kind !== "queue") void this.add(outflow);
       else if (this.#openingCount < maxOpening) void this.#addQueue(outflow);
+    for (const [key, { forwarder }] of this.#running)
+      forwarder.setPaused(mustWait(wanted.get(key)));
   }
 
   /** Returns a promise only for a new consumer. It resolves once that has opened or failed. */
@@ -161,6 +163,14 @@ export class Outflows {
         : undefined,
     };
   }
+}
+
+/**
+ * Whether the flow must wait until ActiveMQ has reported its consumer again. If that consumer has
+ * left, a queue's message would be stranded there. Only a fallback's message can return.
+ */
+function mustWait(outflow: Outflow | undefined): boolean {
+  return outflow?.isUnconfirmed === true && outflow.destination.kind === "queue" && !outflow.role;
 }
 
 /** Keeps the first connection's id and rights, and delivers while the current one can receive. */

@@ -24,6 +24,8 @@ export interface Demand {
   readonly isExclusive?: boolean;
   /** The consumer has closed, but it polls, so it is expected to reopen. */
   readonly isAway?: true;
+  /** The consumer is known from a lost link, and ActiveMQ has not reported it again. */
+  readonly isUnconfirmed?: true;
 }
 
 /** What the parts of one peer's link share. */
