@@ -56,6 +56,18 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     documentedAs: "Can deliver them in another order",
+    // This line checks the first delivery. The lines after it check the redelivery.
+    symptom: /expected:<\[1st\]> but was:<\[2nd\]> \[RedeliveryPolicyTest.java:1091,/,
+    varies: ["RedeliveryPolicyTest#testRedeliveryRollbackWithDelayNonBlocking"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
+    // The test rolls back its third delivery, so the first two show the queue's own order.
+    symptom: /but was:<\[(?!Hello 1, Hello 2,).*TransactionRollbackOrderTest.java:152/,
+    varies: ["usecases.TransactionRollbackOrderTest#testTransaction"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
     symptom: /newAppId is \d+ expected \d+/,
     varies: ["usecases.PriorityRedeliveryOrderTest#testMessageDeliveryOrderAfterPrefetch"],
   },
