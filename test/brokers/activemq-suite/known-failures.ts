@@ -43,6 +43,8 @@ export const knownDifferences: readonly KnownDifference[] = [
       "usecases.PublishOnDurableTopicConsumedMessageTest#testSendReceive",
       "usecases.PublishOnQueueConsumedMessageInTransactionTest#testSendReceive",
       "usecases.PublishOnQueueConsumedMessageTest#testSendReceive",
+      // Despite its name, this test uses a standard queue.
+      "usecases.PublishOnTemporaryQueueConsumedMessageTest#testSendReceive",
       "usecases.PublishOnTopicConsumedMessageTest#testSendReceive",
     ],
   },
