@@ -51,9 +51,18 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     documentedAs: "Can deliver them in another order",
     symptom: /ComparisonFailure: .*expected:<Msg\[\d\]> but was:<Msg\[\d\]>/,
+    // Each of these sends several messages, and expects them in that order.
     varies: [
+      "ZeroPrefetchConsumerTest#testIdleConsumer",
+      "ZeroPrefetchConsumerTest#testIdleConsumerTranscated",
+      "ZeroPrefetchConsumerTest#testManyMessageConsumer",
+      "ZeroPrefetchConsumerTest#testManyMessageConsumerNoTransaction",
+      "ZeroPrefetchConsumerTest#testManyMessageConsumerWithSend",
       "ZeroPrefetchConsumerTest#testManyMessageConsumerWithSendNoTransaction",
+      "ZeroPrefetchConsumerTest#testManyMessageConsumerWithTxSendPrioritySupport",
       "ZeroPrefetchConsumerTest#testRecvRecvCommit",
+      "ZeroPrefetchConsumerTest#testRecvRecvCommitTranscated",
+      "ZeroPrefetchConsumerTest#testTwoConsumers",
     ],
   },
   {
