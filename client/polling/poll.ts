@@ -213,7 +213,8 @@ async function processGroup(
     if (waiting.length === 0) options.control?.noteFinished();
     if (!isAcknowledged) break;
     const isDeferred = options.defersDelete?.(message.record) ?? false;
-    // A FIFO batch's last delete never waits, because SQS holds back the next batch until then.
+    // The last delete of a FIFO batch is not deferred. SQS returns no more messages of a group
+    // until the received ones are deleted.
     const lingers = isDeferred && (waiting.length > 0 || isStandard(message));
     const deleted = deleteMessage(message, options, lingers).then((isDeleted) => {
       hasFailedDelete ||= !isDeleted;

@@ -31,7 +31,7 @@ export interface Hello {
   readonly counter: number;
   /** The connector is being removed, and the sender has no more messages in flight on the link. */
   readonly stopped?: true | undefined;
-  /** An operator has stopped the link. The sender may still have parked messages for it. */
+  /** An operator has stopped the link. The sender's backlog queue may still hold messages for it. */
   readonly stoppedByCommand?: true | undefined;
   /** For a standby: the queues that it protects whose consumers may send no receipts. */
   readonly plainQueues?: readonly string[] | undefined;

@@ -84,7 +84,7 @@ export async function createMonitoredBridge<H extends Handler>(
     if (own || !("command" in event)) return result;
     const status = result as BridgeStatus;
     const faults = await readConstructFaults(ports.stateStore, table, status, Date.now());
-    // A failure of the table can be ignored here, because `faults` reports it.
+    // If the state table cannot be read, `faults` already reports that.
     const notices = await listIncompleteChecks(
       ports.stateStore,
       listSubscriptions(environment),

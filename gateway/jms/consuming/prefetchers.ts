@@ -290,7 +290,8 @@ export class Prefetchers {
         await this.#predecessors.replace(durable, request, subscribe);
       else if (selection) await selection.start();
       else await subscribe();
-      // A peer opens only a few consumers at once, so each waits until the broker has processed it.
+      // An ActiveMQ peer limits how many of its consumers open at once. Each one counts as opening
+      // until the broker has processed its registration.
       if (request.peerName) await registry.waitUntilProcessed(stopping.signal);
       const outranksOthers = !request.peerName && (request.exclusive || request.priority > 0);
       if (mode !== "correlation-ids")

@@ -85,7 +85,10 @@ export class VirtualCopies {
     return this.#plan;
   }
 
-  /** Whether ActiveMQ can get the source's messages without copying them again. Warns if not. */
+  /**
+   * Whether the gateway may forward this virtual destination's messages to ActiveMQ. Warns and
+   * returns false if ActiveMQ would put a second copy of each into a target queue.
+   */
   allowsOutgoing(source: Destination): boolean {
     const rules = findRules(this.#config, source);
     if (rules.length > 0 && rules.every((rule) => rule.type === "virtual-topic" && rule.local))
