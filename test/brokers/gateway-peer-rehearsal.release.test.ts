@@ -46,7 +46,13 @@ test("a hub's applications move one at a time and back", { timeout: 900_000 }, a
     consumers.set(flow, await brokers.west.consume(flow, flows[flow].from));
     await brokers.east.waitFor(flows[flow].from, { subscriptions: 1 });
   }
-  const read = async (flow: Flow) => (await consumers.get(flow)?.read()) ?? [];
+  // The topic keeps nothing for ActiveMQ's subscriber until the gateway has subscribed for it.
+  await vi.waitFor(async () => {
+    await gateway.send(flows.prices.to, ["probe"]);
+    expect(await consumers.get("prices")?.read()).toContain("probe");
+  }, wait);
+  const read = async (flow: Flow) =>
+    ((await consumers.get(flow)?.read()) ?? []).filter((text) => text !== "probe");
   let isSending = true;
   const traffic = names.map(async (flow) => {
     while (isSending) {
