@@ -1,8 +1,9 @@
 import { browseBacklog } from "../../../core/broker/backlog/browse.ts";
-import { approveEvent } from "../../../core/broker/trust/approvals.ts";
+import { approveEvent, needsApproval } from "../../../core/broker/trust/approvals.ts";
 import {
   approveGrant,
   getConnectionSubject,
+  getRemovalSubject,
   restrictsConsumers,
 } from "../../../core/broker/trust/consumer-approvals.ts";
 import { splitComposite } from "../../../core/destination/composite.ts";
@@ -321,8 +322,13 @@ export function createSimulatedClient(
       const stored = await broker.stateStore.read("durable", "", getDurableId(durable));
       const madeAt = stored?.value.madeAt ?? 0;
       const request = { event, durable, madeAt };
-      if (event === "detach")
-        await approveEvent({ stateStore: broker.stateStore, hash: sha256 }, request, cloud.now());
+      const ports = { stateStore: broker.stateStore, hash: sha256 };
+      if (stored && event === "unsubscribe" && isRestricted()) {
+        for (const grant of listRequiredGrants(stored.value.consumer))
+          await approveGrant(ports, grant, getRemovalSubject(stored.value), cloud.now());
+      } else if (needsApproval(broker.config, request)) {
+        await approveEvent(ports, request, cloud.now());
+      }
       await events.send([{ to: broker.config.broker, event: request }]);
     },
     drop: async (consumer: string): Promise<void> => {
