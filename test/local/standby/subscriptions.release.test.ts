@@ -114,7 +114,8 @@ test("recovers a subscription, and merges the primary's side into it at the end"
   await eventually(() =>
     admin.endPromotion({ ...usToEu, onProgress }).catch(String),
   ).toBeUndefined();
-  expect(reports[0]).toMatchObject({ sent: 1 });
+  // The command also reports what it waits for, before and after the merge.
+  expect(reports.filter(({ waitingFor }) => !waitingFor)).toMatchObject([{ sent: 1 }]);
   expect(await market.listBrokers()).toEqual(["eu"]);
   await expectBacklog("eu", ["left out"]);
 }, 240_000);
