@@ -11,6 +11,7 @@ import { describeProgress, printCounts, printResult } from "../../cli/admin/reco
 import { parseTime } from "../../cli/terminal/arguments.ts";
 import { storeScheduled } from "../../core/broker/schedule/store.ts";
 import {
+  destinationRows,
   durableRows,
   helloRows,
   jobRows,
@@ -375,6 +376,19 @@ describe("a planned promotion", () => {
       expect(decisions).toEqual([scene.promotion]);
     },
   );
+
+  test("escapes a line break in the queue name that a dry run waits for", async () => {
+    const destinationPolicies = [{ destination: "queue://>", standby: { broker: "eu" } }];
+    const input = {
+      ...oneWay,
+      brokers: { ...oneWay.brokers, us: { region, destinationPolicies } },
+    };
+    const promotion = { ...forced, acknowledgedAt: 6 };
+    const { admin, us } = setUp({ input, promotion, depths: { "": 1 } });
+    const row = { destination: toDestination("queue://a\nb"), owner: "auto" };
+    await destinationRows(us.stateStore).write("queue://a\nb", row as never, undefined);
+    expect((await admin.promote({ ...back, dryRun: true })).warning).toContain("a\\u000ab");
+  });
 
   test("is refused without a link in its direction", async () => {
     const { admin, decisions } = setUp({ input: { ...oneWay, links: ["us -> eu"] } });
