@@ -240,7 +240,7 @@ export const wireEventSchema = z.discriminatedUnion("event", [
     readsPacks: flag,
     /** The receiver accepts `handover-count` events. */
     countsHandovers: flag,
-    /** Those of the probe's `directQueues` whose clients' copies the receiver would recover. */
+    /** The queues in the probe's `directQueues` that the receiver protects in `sync` mode. */
     syncQueues: z.array(z.string()).readonly().exactOptional(),
   }),
   /** A peer is being destroyed, so links to it stop. `counter` is the peer's clock. */

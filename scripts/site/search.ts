@@ -9,7 +9,7 @@ export const searchOptions = {
   bm25: { k: 1.2, b: 0.4, d: 0.5 },
   // Nearly every section says "message", so the other words of a question matter more.
   boostTerm: (term: string) => (/^(messag|spanmq)$/.test(term) ? 0.3 : 1),
-  // Allows one typing mistake. In a short stem, that would be another word.
+  // Allows one typing mistake in a long term. In a short term, one changed letter is another word.
   fuzzy: (term: string) => (term.length > 5 ? 1 : 0),
 };
 
@@ -26,7 +26,7 @@ export function processTerm(word: string, field?: string): string[] {
     .map((term) => term.toLowerCase())
     .filter((term) => term !== "" && !stopWords.includes(` ${term} `))
     .map((term) =>
-      // The stem is a prefix of each form of the word, so that the results can highlight it.
+      // Only removes endings. The results can then highlight the term in each form of the word.
       term
         .replace(/(?<=..[^su])s$/, "")
         .replace(/(?<=...)(ing|(?<!e)ed|ment)$/, "")
@@ -42,7 +42,7 @@ function boostDocument(id: string, term: string): number {
     return page.startsWith("design/") ? 0.2 : 0.6;
   if (/^(concepts|guides\/|operations\/(?!upgrading))/.test(page)) return 1;
   if (/^(reference\/(?!editions)|operations\/upgrading\.)/.test(page)) return 0.8;
-  // Keeps the declaration of a much-used name among the few results that are shown.
+  // In the API reference, the section that declares a name ranks above those that only use it.
   return id.includes(`#${term}`) ? 0.3 : 0.2;
 }
 

@@ -38,7 +38,7 @@ export class TutorialReader {
   #project: Project;
   #dev: Terminal | undefined;
   #port = 0;
-  /** The order of each line that a handler has logged, in the runs that have stopped. */
+  /** The IDs of the orders that handlers logged as billed. A run adds its IDs when it stops. */
   readonly billedOrders: string[] = [];
 
   constructor(folder: string, installed: Project) {

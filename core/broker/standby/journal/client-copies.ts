@@ -1,5 +1,8 @@
-// Every consumer may write to the clients' journal queue, so a standby recovers a client's copy only
-// in `sync` mode. A direct send has no other copy, so its primary first asks for a confirmation.
+// Decides which of the copies that clients write a standby recovers. Every consumer has permission
+// to write them, so a standby trusts them only for a destination in `sync` mode.
+//
+// The client's copy is the only copy of a direct send. A primary therefore allows direct sends only
+// after its standby confirms that the queue is in `sync` mode.
 
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { hasSyncStandby } from "../../../config/standby.ts";
@@ -12,8 +15,9 @@ import { helloRows } from "../../state/rows.ts";
 import type { StandbyContext } from "./ports.ts";
 
 /**
- * Returns those of a primary's direct queues that are in `sync` mode here, and the confirmations to
- * store before the reply. A confirmation lasts as long as a copy, whatever is deployed later.
+ * Returns the primary's direct queues that are in `sync` mode at this standby, and the
+ * confirmations to store before the reply. A confirmation is kept for as long as a copy is kept,
+ * even if a later deployment changes the mode.
  */
 export function confirmSyncQueues(
   config: BrokerConfig,
@@ -31,7 +35,7 @@ export function confirmSyncQueues(
   return { syncQueues, confirmations: [...earlier, ...renewed] };
 }
 
-/** A client's copy counts if the destination is in `sync` mode, or was so while a copy lasts. */
+/** Returns whether the destination is in `sync` mode, or was within the retention of a copy. */
 export async function acceptsClientCopies(
   { broker, clock, stateStore }: StandbyContext,
   primary: BrokerId,
