@@ -76,6 +76,12 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     documentedAs: "Can deliver them in another order",
+    // Index 0 is the first delivery. The later indexes are redeliveries.
+    symptom: /got first redelivered: 0 expected:<\[1\]> but was:<\[2\]>/,
+    varies: ["MessageListenerRedeliveryTest#testQueueSessionListenerExceptionRetry"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
     // The test rolls back its third delivery, so the first two show the queue's own order.
     symptom: /but was:<\[(?!Hello 1, Hello 2,).*TransactionRollbackOrderTest.java:152/,
     varies: ["usecases.TransactionRollbackOrderTest#testTransaction"],
