@@ -164,6 +164,15 @@ export function isPeerUnavailable(
   );
 }
 
+/** True if the peer's last reply is older than its lease, even if a downtime has extended that. */
+export function isReplyOverdue(
+  link: LinkRecord | undefined,
+  peerLeaseSeconds: number,
+  now: number,
+): boolean {
+  return link !== undefined && now >= link.answeredAt + peerLeaseSeconds * 1_000;
+}
+
 /** True if the peer has announced that its stack is being destroyed. */
 export function hasPeerShutDown(link: LinkRecord | undefined): boolean {
   return link?.closedAt !== undefined;

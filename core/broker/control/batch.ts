@@ -86,7 +86,7 @@ export async function processControlBatch(
   if (needsRecovery) return processAfterRestore(eventPorts, broker, records, now);
 
   const downtime = findDowntime(uptime?.value, now);
-  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease);
+  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease, now);
   const batchPorts = { ...eventPorts, stateStore, downUntil: downtime?.until };
   const outcomes = await processEvents(batchPorts, broker, records, now);
   const handled = records.filter((_, index) => outcomes[index]?.verdict !== "retry");

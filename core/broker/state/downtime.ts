@@ -74,19 +74,25 @@ export async function recordUptime(
 }
 
 /**
- * Returns a store in which each lease that would end during the downtime lasts until its end. All
+ * Returns a store in which each lease that has ended during the downtime lasts until its end. All
  * rules then agree on who is alive, and no row has to be rewritten before they run.
+ *
+ * An event may have removed such a client from the routing before control detected the downtime.
+ * The client's destinations are therefore pending (`unjudged`), and its next heartbeat reconciles
+ * them. `handleProbeReply` does the same for a peer.
  */
 export function withExtendedLeases(
   store: StateStore,
   downtime: Downtime | undefined,
   peerLeaseSeconds: number,
+  now: number,
 ): StateStore {
   if (!downtime) return store;
   const extend = <T>(kind: RecordKind, row: Stored<T>): Stored<T> => {
     const leaseEnd = findLeaseEnd(kind, row.value, peerLeaseSeconds) ?? downtime.since;
-    if (leaseEnd <= downtime.since || leaseEnd >= downtime.until) return row;
-    return { ...row, value: { ...row.value, leaseUntil: downtime.until } };
+    if (leaseEnd <= downtime.since || leaseEnd >= downtime.until || leaseEnd > now) return row;
+    const pending = kind === "connection" && markPending(row.value as ConnectionRecord);
+    return { ...row, value: { ...row.value, ...pending, leaseUntil: downtime.until } };
   };
   return {
     ...store,
@@ -98,6 +104,10 @@ export function withExtendedLeases(
       return (await store.list(kind, scope, range)).map((row) => extend(kind, row));
     },
   };
+}
+
+function markPending({ unjudged, touched }: ConnectionRecord): Pick<ConnectionRecord, "unjudged"> {
+  return { unjudged: [...new Set([...unjudged, ...touched])] };
 }
 
 function findLeaseEnd(

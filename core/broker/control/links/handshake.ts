@@ -19,7 +19,12 @@ import {
   evaluateHello,
   shouldProbeEarly,
 } from "../../../link/handshake.ts";
-import { createLinkRecord, isPeerCountingMessages, type LinkRecord } from "../../../link/link.ts";
+import {
+  createLinkRecord,
+  isPeerCountingMessages,
+  isReplyOverdue,
+  type LinkRecord,
+} from "../../../link/link.ts";
 import { decideRemoval } from "../../../link/removal.ts";
 import { isLinkFailing, withReportedState } from "../../../link/reported-state.ts";
 import { trackRecovery } from "../../../link/stall.ts";
@@ -230,7 +235,10 @@ export async function handleProbeReply(
     else await recordOutdatedPeer(ports, broker, connector.to);
     await recordFifoSupport(ports, broker, event);
   }
-  if (cameUp) await resetPeerSync(ports.stateStore, event.link);
+  // An event may have removed an overdue peer from the routing before control detected a downtime.
+  const needsFullSync =
+    cameUp || (isLatestReply && isReplyOverdue(stored?.value, config.peerLease, now));
+  if (needsFullSync) await resetPeerSync(ports.stateStore, event.link);
   let updated = await recordFirstRun(ports.stateStore, record, connector, now);
   if (isLatestReply) {
     updated = trackRecovery(stored?.value, updated, sentAt);
@@ -245,7 +253,7 @@ export async function handleProbeReply(
   const mayHaveRecovered = isLinkFailing(stored?.value) || mayBeRedelivered;
   const hasNewModes = String(stored?.value.syncQueues) !== String(updated.syncQueues);
   const directQueues = mayHaveRecovered || hasNewModes ? listDirectQueueKeys(config) : [];
-  if (!cameUp) return { destinations: directQueues };
+  if (!needsFullSync) return { destinations: directQueues };
   await ports.events.send([
     { to: config.broker, event: { event: "sync-demand", link: event.link } },
   ]);

@@ -85,7 +85,7 @@ async function queuePeriodicWork(
   now: number,
 ): Promise<number> {
   const { identity } = ports;
-  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease);
+  const stateStore = withExtendedLeases(ports.stateStore, downtime, broker.config.peerLease, now);
   const durables = await durableRows(stateStore).list();
   const storedConnections = await connectionRows(stateStore).list();
   const storedViews = await viewRows(stateStore).list();

@@ -48,7 +48,7 @@ export async function planTemporaryRoutes(
   // A lease may have ended only because this broker was down. Deliverable replies save this read.
   const downtime = findDowntime((await uptimeRow(stateStore).read())?.value, now);
   if (!downtime || now >= downtime.until) return plans;
-  const extended = withExtendedLeases(stateStore, downtime, broker.config.peerLease);
+  const extended = withExtendedLeases(stateStore, downtime, broker.config.peerLease, now);
   return planMessages(extended, messages, broker, now);
 }
 
