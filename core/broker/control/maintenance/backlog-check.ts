@@ -71,10 +71,11 @@ export async function checkBacklog(
     const updated = inputs && { ...inputs, stored: { id: key, value: record, revision } };
     return requestDrainIfNeeded(ports, target, now, depth.visible, updated);
   }
-  // The tick repeats the drain of a closed consumer's queue until that queue is deleted.
-  const needsFirstDrain = privateState === "orphaned" && !record.drainId && !isFifoBacklog(target);
-  if (record.unfinished || needsFirstDrain)
-    await startDrain(ports, target, untrackedDrainOptions, now);
+  // A cached view can route to a closed consumer after its queue's first drain. The tick repeats
+  // the drain until the queue is deleted, and so also handles the messages that have a due time.
+  const mayHaveNewMessages = !record.drainId || record.dueAt === undefined;
+  const needsDrain = privateState === "orphaned" && mayHaveNewMessages && !isFifoBacklog(target);
+  if (record.unfinished || needsDrain) await startDrain(ports, target, untrackedDrainOptions, now);
 }
 
 const never = Number.POSITIVE_INFINITY;
