@@ -258,7 +258,10 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
     const subscription = await client.subscribe("/queue/selected", { selector: "n > 5" });
     for (const n of ["3", "10"]) await client.send("/queue/selected", n, { n });
     expect((await subscription.take(1)).text).toBe("10");
-    expect(await readRest("/queue/selected", 1)).toEqual(["3 undefined"]);
+    // The broker may scan the queue while the message waits, and SQS counts that as a receive.
+    const rest = isGateway ? /^3 (undefined|true)$/ : /^3 undefined$/;
+    expect(await readRest("/queue/selected", 1)).toEqual([expect.stringMatching(rest)]);
+    expect(subscription.texts()).toEqual(["10"]);
   });
 
   test.for([
