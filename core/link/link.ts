@@ -164,7 +164,7 @@ export function isPeerUnavailable(
   );
 }
 
-/** True if the peer's last reply is older than its lease, even if a downtime has extended that. */
+/** True if the peer's last reply is older than its lease. Ignores an extension by a downtime. */
 export function isReplyOverdue(
   link: LinkRecord | undefined,
   peerLeaseSeconds: number,

@@ -77,9 +77,9 @@ export async function recordUptime(
  * Returns a store in which each lease that has ended during the downtime lasts until its end. All
  * rules then agree on who is alive, and no row has to be rewritten before they run.
  *
- * An event may have removed such a client from the routing before control detected the downtime.
- * The client's destinations are therefore pending (`unjudged`), and its next heartbeat reconciles
- * them. `handleProbeReply` does the same for a peer.
+ * Before control detects the downtime, an event can remove a client whose lease has ended from the
+ * routing. The client's destinations are therefore pending (`unjudged`), and its next heartbeat
+ * reconciles them. `handleProbeReply` does the same for a peer.
  */
 export function withExtendedLeases(
   store: StateStore,

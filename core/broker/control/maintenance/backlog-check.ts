@@ -72,9 +72,10 @@ export async function checkBacklog(
     return requestDrainIfNeeded(ports, target, now, depth.visible, updated);
   }
   // A cached view can route to a closed consumer after its queue's first drain. The tick repeats
-  // the drain until the queue is deleted, and so also handles the messages that have a due time.
-  const mayHaveNewMessages = !record.drainId || record.dueAt === undefined;
-  const needsDrain = privateState === "orphaned" && mayHaveNewMessages && !isFifoBacklog(target);
+  // the drain until the queue is deleted. Only the tick retries a failed send, which would otherwise
+  // start a drain every ten seconds.
+  const isLeftToTick = record.drainId !== "" && record.dueAt !== undefined;
+  const needsDrain = privateState === "orphaned" && !isLeftToTick && !isFifoBacklog(target);
   if (record.unfinished || needsDrain) await startDrain(ports, target, untrackedDrainOptions, now);
 }
 
