@@ -38,7 +38,7 @@ test("a consumer with once handles new messages and expired claims, and skips du
 
   /** Claims a copy of the message as another consumer, just before this consumer handles it. */
   const done = new Set<string>();
-  const simulateOtherConsumer = async ({ id, text }: ReceivedMessage) => {
+  const simulateOtherConsumer = async ({ id, text }: ReceivedMessage, now: number) => {
     if (text === "free" || done.has(id)) return;
     done.add(id);
     const claim = {
@@ -47,23 +47,20 @@ test("a consumer with once handles new messages and expired claims, and skips du
       attempt: "another's",
       plan: null,
     };
-    await store.claim([claim], Date.now() - 4_000);
-    if (text === "done") await store.settle([claim], Date.now());
+    await store.claim([claim], now - 4_000);
+    if (text === "done") await store.settle([claim], now);
   };
   const handled: string[] = [];
-  const handle = once(
-    ({ text, redelivered }: ReceivedMessage) => handled.push(redelivered ? `${text}, again` : text),
-    {
-      store,
-      handlerTimeout: 1,
-    },
-  );
+  const handle = ({ text, redelivered }: ReceivedMessage) =>
+    handled.push(redelivered ? `${text}, again` : text);
   // The reorder fault needs a batch, so the messages wait in a backlog first.
   for (const text of ["done", "dead", "free"]) await us.send("jobs", text);
   await eventually(() => countJobs("us")).toBe(3);
   await eu.consume("queue://jobs", async (message) => {
-    await simulateOtherConsumer(message);
-    return handle(message);
+    // The other claim expires in one second. With a fixed time, it outlasts even a slow call.
+    const now = Date.now();
+    await simulateOtherConsumer(message, now);
+    return once(handle, { store, handlerTimeout: 1, now: () => now })(message);
   });
   // A lost claim response can also cause "free" to be redelivered.
   await eventually(() =>
