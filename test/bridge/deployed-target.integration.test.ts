@@ -6,12 +6,14 @@ import { findTargetFailure } from "../../core/jms-bridge/batch/deliver.ts";
 import { importTrail } from "../../core/message/bridge-trail.ts";
 import { createAmqpEnds } from "../../functions/bridge/amqp-ends.ts";
 import { MemoryBroker } from "../support/memory-broker.ts";
+import { useSteppingClock } from "../support/stepping-clock.ts";
 import { aContext } from "./amqp/builders.ts";
 import { fakeLogin, startFakeBroker } from "./amqp/fake-broker.ts";
 import { hang } from "./bridge-fixture.ts";
 import { sendAsDeployed, sentId } from "./deployed-send.ts";
 
 test("keeps the id and the trail, lets the broker drop a repeat, and disconnects", async () => {
+  useSteppingClock();
   const broker = new MemoryBroker("mq");
   await sendAsDeployed(broker.target("queue://out"));
   await sendAsDeployed(broker.target("queue://out"));
@@ -31,11 +33,13 @@ test.for<[TargetResult, object]>([
   [{ status: "failed", detail: "" }, { status: "unknown" }],
   [{ status: "rejected", reason: "too-large", detail: "" }, { cause: "too-large" }],
 ])("reports %j as %j", async ([result, expected]) => {
+  useSteppingClock();
   const target = new MemoryBroker("mq").target("queue://out", { beforeStore: () => result });
   expect(await sendAsDeployed(target)).toMatchObject(expected);
 });
 
 test("reports an unanswered send as in doubt", async () => {
+  useSteppingClock();
   const target = new MemoryBroker("mq").target("queue://out", { afterBatch: hang });
   expect(await sendAsDeployed(target)).toMatchObject({ status: "unknown" });
 });
@@ -62,6 +66,7 @@ test.for([
   { withheld: "credit", credit: 0, status: "rejected" },
   { withheld: "its answer", credit: 10, status: "unknown" },
 ])("counts a broker that withholds $withheld as full", async ({ credit, status }) => {
+  useSteppingClock();
   const { url } = await startFakeBroker({ credit_window: credit });
   const target = amqpTarget({ url, destination: "out", credentials: fakeLogin });
   const connection = await target.connect(aContext());

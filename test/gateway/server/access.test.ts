@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { parseGatewayOptions } from "../../../gateway/options.ts";
+import { eventually } from "../../support/eventually.ts";
 import { createCertificate } from "./certificate.ts";
 import {
   amqpHeader,
@@ -61,7 +62,7 @@ test("admits a user over TLS, and reports clients that fail TLS", async () => {
   await (await connectClient(port, { ...login, ...secure })).send("x".repeat(300_000));
   expect(messages).toHaveLength(1);
   await expect(connectClient(port, login)).rejects.toThrow();
-  await expect.poll(() => problems).toEqual([expect.stringContaining("TLS failed")]);
+  await eventually(() => problems).toEqual([expect.stringContaining("TLS failed")]);
 });
 
 test("admits a client that sends its login and frames without waiting for answers", async () => {

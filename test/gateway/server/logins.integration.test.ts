@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Logins } from "../../../gateway/server/logins.ts";
+import { useSteppingClock } from "../../support/stepping-clock.ts";
 import { createCertificate } from "./certificate.ts";
 import { connectRaw, frames, opening, saslHeader, sendUntilClosed } from "./raw-client.ts";
 import { connectClient, startListener } from "./start-listener.ts";
@@ -36,6 +37,7 @@ test("handles the frames behind a delayed login only if it succeeds", async () =
 test.for([{}, { users }])(
   "waits for the open frame until the idle timeout (case %#)",
   async (options) => {
+    useSteppingClock();
     const limits = { handshakeTimeoutMs: 1_000, idleTimeoutMs: 1_100 };
     const { port, problems } = await startListener({ ...options, limits });
     await sendUntilClosed(port, ...logIn("right"));

@@ -8,6 +8,7 @@ import { type GatewayOptions, parseGatewayOptions } from "../../../gateway/optio
 import { Listener } from "../../../gateway/server/listener.ts";
 import { createStompProtocol } from "../../../gateway/stomp/protocol.ts";
 import { numbered } from "../../client/fake-broker.ts";
+import { useSteppingClock } from "../../support/stepping-clock.ts";
 import {
   connectStomp,
   openStomp,
@@ -333,6 +334,7 @@ describe("the gateway's shared rules", () => {
   });
 
   test("close a silent client only if it promised heartbeats", async () => {
+    useSteppingClock();
     const { connect } = await start({ limits: { idleTimeoutMs: 1_000 } });
     const [quiet, silent] = [await connect(), await connect({ "heart-beat": "100,0" })];
     await silent.closed;
