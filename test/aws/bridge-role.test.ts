@@ -9,6 +9,7 @@ import { createStsClients } from "../../aws/clients/management-clients.ts";
 import { spanMqTarget, sqsSource, sqsTarget } from "../../bridge/index.ts";
 import { close, listen } from "../../local/http/listen.ts";
 import { aContext } from "../bridge/amqp/builders.ts";
+import { createPatientPool } from "./clients/patient-pool.ts";
 
 const region = "us-east-1";
 const role = { roleArn: "arn:aws:iam::123456789012:role/writer", externalId: "shop" };
@@ -34,6 +35,7 @@ async function setUp(hangs?: keyof typeof responses) {
     region,
     endpoints: { sqs: url, sns: url, sts: url },
     credentials: { accessKeyId: "own", secretAccessKey: "s" },
+    createPool: createPatientPool,
   };
   const getLimits = (service: string) => ({
     maxAttempts: 1,

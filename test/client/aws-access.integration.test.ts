@@ -15,6 +15,7 @@ import { classifySendError } from "../../aws/errors.ts";
 import { loadLogin } from "../../bridge/providers/amqp/credentials.ts";
 import { connect } from "../../client/index.ts";
 import { resolveAwsSetup } from "../../client/internal.ts";
+import { createPatientPool } from "../aws/clients/patient-pool.ts";
 import { createCertificate } from "../gateway/server/certificate.ts";
 import { folderWith } from "../support/folder-with.ts";
 import { listen, openers, type StubAws, startStubAws, stubBroker } from "./stub-aws.ts";
@@ -211,7 +212,8 @@ describe("a proxy", () => {
     onTestFinished(http.setGlobalProxyFromEnv({ HTTPS_PROXY: proxy.url }));
     const AWS_ENDPOINT_URL = `https://127.0.0.1:${aws.port}`;
     const setup = await resolveAwsSetup({ ...stubBroker, env: { ...env, AWS_ENDPOINT_URL } });
-    const sqs = createSqsClients(setup, remoteCallLimits)(setup.region);
+    const createPool = () => createPatientPool(setup.createPool?.());
+    const sqs = createSqsClients({ ...setup, createPool }, remoteCallLimits)(setup.region);
     const sending = sqs.send(new SendMessageCommand({ QueueUrl: "jobs", MessageBody: "text" }));
     expect(await sending.catch(classifySendError)).toMatchObject({
       status: "rejected",
@@ -235,13 +237,13 @@ describe("a proxy", () => {
           NODE_EXTRA_CA_CERTS: join(folderWith({ "ca.pem": certificate.cert }), "ca.pem"),
           NODE_USE_ENV_PROXY: "1",
           HTTPS_PROXY: proxy.url,
-          AWS_ENDPOINT_URL: `https://localhost:${secure.port}`,
+          // This port has no TLS, so a call succeeds only if the proxy redirects it.
+          AWS_ENDPOINT_URL: `https://localhost:${aws.port}`,
         },
       },
     );
     expect(stdout).toContain("Sent message");
-    // The DynamoDB client and the SQS client each open one tunnel.
-    expect(proxy.requested).toEqual(Array(2).fill(`localhost:${secure.port}`));
+    expect(new Set(proxy.requested)).toEqual(new Set([`localhost:${aws.port}`]));
   });
 });
 

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { reportError } from "../../../aws/clients/call-reports.ts";
 import { createBodyStore } from "../../../aws/s3/bodies.ts";
 import { getBodyCopyLimits } from "../../../functions/handlers/time-reserve.ts";
+import { createPatientPool } from "../clients/patient-pool.ts";
 
 const mebibyte = 2 ** 20;
 const at = (region: string) => ({ bucket: { name: region, region, account: "1" }, key: "k" });
@@ -47,6 +48,7 @@ async function setUp(bytes: number, answers: Record<string, Answer> = {}, reques
     region: "eu-west-1",
     endpoints: { s3: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },
     credentials: { accessKeyId: "test", secretAccessKey: "test" },
+    createPool: createPatientPool,
   };
   return { calls, setup, store: createBodyStore(setup, { requestTimeout, maxAttempts: 1 }) };
 }

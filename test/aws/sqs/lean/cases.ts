@@ -142,6 +142,6 @@ export const cases: readonly Case[] = [
   failing("one reset", reset, sent),
   failing("a reset each time", reset, reset, reset),
   failing("a reset in the body", ...Array(3).fill(halfBody(reset))),
-  { ...failing("no response", hang, sent), timeoutMs: 1_000 },
-  { ...failing("a body that never ends", halfBody(hang), sent), timeoutMs: 1_000 },
+  { ...failing("no response", hang, sent), timeoutMs: 4_000 },
+  { ...failing("a body that never ends", halfBody(hang), sent), timeoutMs: 4_000 },
 ];

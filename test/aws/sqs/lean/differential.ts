@@ -7,6 +7,7 @@ import { install } from "@sinonjs/fake-timers";
 import { createSqsClients } from "../../../../aws/clients/clients.ts";
 import { classifySendError } from "../../../../aws/errors.ts";
 import { createLeanSqsClients } from "../../../../aws/sqs/lean/clients.ts";
+import { createPatientPool } from "../../clients/patient-pool.ts";
 import type { Call, Case } from "./cases.ts";
 import { type ScriptedServer, startScriptedServer } from "./server.ts";
 
@@ -16,7 +17,12 @@ export const credentials = { accessKeyId: "id", secretAccessKey: "secret", sessi
 /** Gives both clients the same clock, invocation id and retry delays. Throws if they differ. */
 export async function compareWithSdk(testCase: Case): Promise<void> {
   const server = await startScriptedServer();
-  const setup = { region, endpoints: { sqs: server.endpoint }, credentials };
+  const setup = {
+    region,
+    endpoints: { sqs: server.endpoint },
+    credentials,
+    createPool: createPatientPool,
+  };
   const limits = { requestTimeout: testCase.timeoutMs ?? 30_000, maxAttempts: 3 };
   const lean = createLeanSqsClients(setup, limits)(region);
   const sdk = createSqsClients(setup, limits)(region);
