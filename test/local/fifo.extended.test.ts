@@ -4,11 +4,11 @@ import {
   SendMessageCommand,
   SetQueueAttributesCommand,
 } from "@aws-sdk/client-sqs";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { countQueueMessages } from "../../aws/sqs/depths.ts";
 import type { Connection } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
-import { eventually } from "../support/eventually.ts";
+import { eventually, longWait } from "../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 import { runsReleaseTests } from "../support/release-only.ts";
 
@@ -151,9 +151,13 @@ describe("FIFO destinations across a link", () => {
     );
     const [us, eu] = [await connectTo("us"), await connectTo("eu")];
     const handled: string[] = [];
-    await eu.consume("poisoned.fifo", ({ text }) => {
+    await eu.consume("poisoned.fifo", async ({ text }) => {
       handled.push(text);
-      if (text === "2b") throw new Error("poison");
+      if (text !== "2b") return;
+      // The last failure unblocks the group, so it waits until another group has finished.
+      const isLastDelivery = handled.filter((each) => each === text).length === 3;
+      if (isLastDelivery) await vi.waitUntil(() => handled.includes("1e"), longWait);
+      throw new Error("poison");
     });
     await eu.ready();
     await sendAll(us.send, "poisoned.fifo");

@@ -49,9 +49,9 @@ beforeAll(async () => {
       subscriptionGraceSeconds: 0,
       onHandlerOutput: (line) => lines.push(line),
       handlers: [
-        at("jobs", { timeoutSeconds: 1 }),
-        at("crashes", { timeoutSeconds: 1, batchSize: 1 }),
-        at("jobs.fifo", { timeoutSeconds: 1 }),
+        at("jobs", { timeoutSeconds: 4 }),
+        at("crashes", { timeoutSeconds: 4, batchSize: 1 }),
+        at("jobs.fifo", { timeoutSeconds: 4 }),
         at("slow", { timeoutSeconds: 900 }),
         at("environment", { export: "describeEnvironment", environment: { STAGE: "test" } }),
         at("orders.new", { module: billing }),
@@ -96,7 +96,7 @@ describe.concurrent("a handler", () => {
       expect.arrayContaining([
         "Error: out of stock",
         "Error: the handler exited with code 3",
-        expect.stringContaining("timed out after 1 seconds"),
+        expect.stringContaining("timed out after 4 seconds"),
       ]),
     );
     expect(lines).toContain(`${plain}#handler failed: out of stock`);

@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { createQueueEvent } from "../../../local/events/builders.ts";
 import { buildIsolatedEnvironment } from "../../../local/handlers/isolation.ts";
+import { eventually } from "../../support/eventually.ts";
 import { startHandler } from "./start-handler.ts";
 
 test("replaces a local instance whose handler still runs", async () => {
@@ -30,5 +31,5 @@ test("replaces a local instance whose handler still runs", async () => {
     batchItemFailures: [],
     threadId: expect.toSatisfy((id) => id !== threadId),
   });
-  await vi.waitFor(() => expect(lines.join()).toContain("is still running"));
+  await eventually(() => lines.join()).toContain("is still running");
 });

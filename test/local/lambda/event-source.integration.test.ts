@@ -1,4 +1,5 @@
 import {
+  ChangeMessageVisibilityCommand,
   CreateQueueCommand,
   GetQueueAttributesCommand,
   ReceiveMessageCommand,
@@ -67,6 +68,20 @@ async function countMessages(name = queue) {
 
 function bodies(event: SQSEvent) {
   return event.Records.map(({ body }) => body).sort();
+}
+
+/** Waits for the given delivery of `body`, then ends its visibility timeout. */
+async function release(events: readonly SQSEvent[], body: string, receiveCount: number) {
+  const listDeliveries = () =>
+    events.flatMap(({ Records }) => Records).filter((record) => record.body === body);
+  await eventually(listDeliveries).toHaveLength(receiveCount);
+  await sqs.send(
+    new ChangeMessageVisibilityCommand({
+      QueueUrl: queueUrl(queue),
+      ReceiptHandle: listDeliveries().at(-1)?.receiptHandle,
+      VisibilityTimeout: 0,
+    }),
+  );
 }
 
 /** Polls the test's queue until `during` resolves, and returns the events that the handler saw. */
@@ -201,7 +216,7 @@ describe("an event source", () => {
   });
 
   test("redelivers a reported failure with a higher receive count", async () => {
-    await createQueue(queue, { VisibilityTimeout: "1" });
+    await createQueue(queue, { VisibilityTimeout: "600" });
     await send("good", "bad");
     const events = await whileRunning(
       ({ Records }) => ({
@@ -209,7 +224,11 @@ describe("an event source", () => {
           ({ body, attributes }) => body === "bad" && attributes.ApproximateReceiveCount === "1",
         ).map(({ messageId }) => ({ itemIdentifier: messageId })),
       }),
-      () => eventually(() => countMessages()).toBe(0),
+      async (seen) => {
+        await eventually(() => countMessages()).toBe(1);
+        await release(seen, "bad", 1);
+        await eventually(() => countMessages()).toBe(0);
+      },
     );
     expect(events.map(bodies)).toEqual([["bad", "good"], ["bad"]]);
     expect(events[1]?.Records[0]?.attributes.ApproximateReceiveCount).toBe("2");
@@ -398,7 +417,7 @@ describe("the event source of a FIFO queue", () => {
     await createQueue(`letters-${queue}.fifo`, { FifoQueue: "true" });
     const deadLetters = `letters-${queue}.fifo`;
     await fifoQueue({
-      VisibilityTimeout: "1",
+      VisibilityTimeout: "600",
       RedrivePolicy: JSON.stringify({
         deadLetterTargetArn: queueArn(deadLetters),
         maxReceiveCount: 2,
@@ -411,10 +430,13 @@ describe("the event source of a FIFO queue", () => {
           itemIdentifier: messageId,
         })),
       }),
-      () =>
-        eventually(async () => [await countMessages(), await countMessages(deadLetters)]).toEqual([
-          0, 1,
-        ]),
+      async (seen) => {
+        await eventually(() => seen.flatMap(bodies)).toContain("1b");
+        await release(seen, "2b", 1);
+        await release(seen, "2b", 2);
+        await eventually(() => countMessages(deadLetters)).toBe(1);
+        await eventually(() => countMessages()).toBe(0);
+      },
       { batchSize: 1 },
     );
     expect(bodiesInGroup(events, "2")).toEqual(["2a", "2b", "2b", "2c"]);
