@@ -31,11 +31,11 @@ class ConnectionScenarios extends Scenario {
 
   /** Without the server's keep-alives, the client would give the connection up. */
   void idleConnection() throws Exception {
-    var options = "?wireFormat.maxInactivityDuration=3000&wireFormat.maxInactivityDurationInitalDelay=0";
+    var options = "?wireFormat.maxInactivityDuration=9000&wireFormat.maxInactivityDurationInitalDelay=0";
     var connection = new ActiveMQConnectionFactory(getPlainUrl() + options).createConnection();
     connections.add(connection);
-    // Longer than the gateway's handshakeTimeoutMs. The client has not logged in yet.
-    Thread.sleep(11_000);
+    // Longer than two inactivity checks and handshakeTimeoutMs. The client has not logged in yet.
+    Thread.sleep(21_000);
     observed.add(attempt(connection::start));
   }
 

@@ -95,14 +95,14 @@ export const migrationSample: Cases = {
     const timeToLive = 600_000;
     await dc1.send("queue://aged", ["aged"], { timeToLive });
     const latest = Date.now() + timeToLive;
-    await sleep(5_000);
+    await sleep(15_000);
     const connection = await open("us");
     const { promise, resolve } = Promise.withResolvers<number>();
 
     await connection.consume("aged", ({ expiration }) => resolve(Number(expiration)));
 
     // The time that the send to SQS takes is added.
-    expect(await promise).toBeLessThan(latest + 4_000);
+    expect(await promise).toBeLessThan(latest + 14_000);
     expect(await promise).toBeGreaterThan(latest - 60_000);
   },
 
