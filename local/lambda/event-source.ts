@@ -66,10 +66,16 @@ export function startEventSource(
   const isStopped = () => stopping.signal.aborted || isDisabled;
   const region = source.queueArn.split(":")[3] ?? "";
   const isDown = () => outages.isDown(region, "sqs") || outages.isDown(region, "lambda");
+  const countEnded = () => outages.countEnded(region, "sqs") + outages.countEnded(region, "lambda");
   const handleBatch = async (): Promise<void> => {
     const messages: PolledMessage[] = [];
+    let endedCount = countEnded();
+    // An outage can end before the function that it interrupted has returned.
+    const wasInterrupted = () => isDown() || countEnded() > endedCount;
     try {
       await fillBatch(messages, source, queue, stopping.signal);
+      // An outage that ended during a successful poll did not affect these messages.
+      endedCount = countEnded();
       const batches = splitBySize(messages, source.queueArn);
       for (const [index, batch] of batches.entries()) {
         const waitForStart: ColdStartWaiter = (starting) =>
@@ -82,9 +88,9 @@ export function startEventSource(
         if (isFifoName(source.queueArn) && handled.length < batch.length) break;
       }
     } catch (error) {
-      if (!isDown()) throw error;
+      if (!wasInterrupted()) throw error;
     }
-    if (!isDown()) return;
+    if (!wasInterrupted()) return;
     await outages.waitWhile(isDown, stopping.signal);
     await callInBatches(messages, queue.release);
   };

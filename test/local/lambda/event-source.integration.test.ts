@@ -9,6 +9,7 @@ import {
 } from "@aws-sdk/client-sqs";
 import type { SQSEvent } from "aws-lambda";
 import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { Outages } from "../../../local/drills/outages.ts";
 import { type Emulators, startEmulators } from "../../../local/emulators.ts";
 import { clientsFor, destroyClients } from "../../../local/http/endpoints.ts";
 import {
@@ -89,6 +90,7 @@ async function whileRunning(
   handler: (event: SQSEvent) => unknown,
   during: (events: readonly SQSEvent[]) => Promise<void>,
   settings: Partial<EventSource> = {},
+  outages = new Outages(),
 ): Promise<readonly SQSEvent[]> {
   const events: SQSEvent[] = [];
   const faults: unknown[] = [];
@@ -108,6 +110,7 @@ async function whileRunning(
       return handler(event as SQSEvent);
     },
     onFault: (_, error) => faults.push(error),
+    outages,
   });
   try {
     await during(events);
@@ -368,6 +371,53 @@ describe("an event source", () => {
     await send("late");
     await eventually(() => countMessages()).toBe(0);
     await running.stop();
+  });
+});
+
+describe.each(["sqs", "lambda"] as const)("after a drill that failed %s", (service) => {
+  const failUnfinished = ({ Records }: SQSEvent) => ({
+    batchItemFailures: Records.filter(({ body }) => body !== "finished").map(({ messageId }) => ({
+      itemIdentifier: messageId,
+    })),
+  });
+  function runDrill(outages: Outages): void {
+    outages.fail("eu-west-1", [service], "error");
+    outages.restore("eu-west-1", [service]);
+  }
+
+  test("a batch that outlasted the outage returns at once", async () => {
+    await createQueue(queue, { VisibilityTimeout: "600" });
+    await send("finished", "interrupted");
+    const outages = new Outages();
+    const handler = vi.fn().mockImplementationOnce((event: SQSEvent) => {
+      runDrill(outages);
+      return failUnfinished(event);
+    });
+    const events = await whileRunning(
+      handler,
+      () => eventually(() => countMessages()).toBe(0),
+      {},
+      outages,
+    );
+    expect(events.map(bodies)).toEqual([["finished", "interrupted"], ["interrupted"]]);
+  });
+
+  test("a batch that arrived after the outage keeps its visibility timeout", async () => {
+    await createQueue(queue, { VisibilityTimeout: "600" });
+    const outages = new Outages();
+    const events = await whileRunning(
+      failUnfinished,
+      async (seen) => {
+        runDrill(outages);
+        for (const body of ["first", "second"]) {
+          await send(body);
+          await eventually(() => seen.flatMap(bodies)).toContain(body);
+        }
+      },
+      { concurrency: 1 },
+      outages,
+    );
+    expect(events.flatMap(bodies)).toEqual(["first", "second"]);
   });
 });
 
