@@ -11,7 +11,6 @@ export type OutageMode = (typeof outageModes)[number];
 /** Records which services of which regions a drill has failed. */
 export class Outages {
   readonly #modes = new Map<string, OutageMode>();
-  readonly #endedCounts = new Map<string, number>();
   readonly #changes = new EventEmitter().setMaxListeners(0);
 
   fail(region: string, services: readonly OutageService[], mode: OutageMode): void {
@@ -21,12 +20,12 @@ export class Outages {
   }
 
   restore(region: string, services: readonly OutageService[]): void {
-    for (const service of services) this.#end(`${region} ${service}`);
+    for (const service of services) this.#modes.delete(`${region} ${service}`);
     this.#changes.emit("change");
   }
 
   restoreAll(): void {
-    for (const key of this.#modes.keys()) this.#end(key);
+    this.#modes.clear();
     this.#changes.emit("change");
   }
 
@@ -39,11 +38,6 @@ export class Outages {
     return this.findMode(region, service) !== undefined;
   }
 
-  /** Returns how many outages of a service have ended. */
-  countEnded(region: string, service: OutageService): number {
-    return this.#endedCounts.get(`${region} ${service}`) ?? 0;
-  }
-
   onFail(listener: (region: string) => void): void {
     this.#changes.on("fail", listener);
   }
@@ -51,9 +45,5 @@ export class Outages {
   /** Resolves when `condition` no longer holds. Rejects if `signal` aborts first. */
   async waitWhile(condition: () => boolean, signal?: AbortSignal): Promise<void> {
     while (condition()) await once(this.#changes, "change", { signal });
-  }
-
-  #end(key: string): void {
-    if (this.#modes.delete(key)) this.#endedCounts.set(key, (this.#endedCounts.get(key) ?? 0) + 1);
   }
 }

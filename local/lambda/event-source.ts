@@ -66,16 +66,24 @@ export function startEventSource(
   const isStopped = () => stopping.signal.aborted || isDisabled;
   const region = source.queueArn.split(":")[3] ?? "";
   const isDown = () => outages.isDown(region, "sqs") || outages.isDown(region, "lambda");
-  const countEnded = () => outages.countEnded(region, "sqs") + outages.countEnded(region, "lambda");
+  let outageCount = 0;
+  outages.onFail(() => {
+    if (isDown()) outageCount += 1;
+  });
+  /** The returned function says whether an outage has been running at any time since this call. */
+  const watchForOutage = (): (() => boolean) => {
+    const wasDown = isDown();
+    const earlierCount = outageCount;
+    return () => wasDown || outageCount > earlierCount;
+  };
   const handleBatch = async (): Promise<void> => {
     const messages: PolledMessage[] = [];
-    let endedCount = countEnded();
     // An outage can end before the function that it interrupted has returned.
-    const wasInterrupted = () => isDown() || countEnded() > endedCount;
+    let wasInterrupted = watchForOutage();
     try {
       await fillBatch(messages, source, queue, stopping.signal);
       // An outage that ended during a successful poll did not affect these messages.
-      endedCount = countEnded();
+      wasInterrupted = watchForOutage();
       const batches = splitBySize(messages, source.queueArn);
       for (const [index, batch] of batches.entries()) {
         const waitForStart: ColdStartWaiter = (starting) =>
