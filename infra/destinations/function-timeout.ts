@@ -14,7 +14,7 @@ const defaultMemorySize = 128;
 const assumedTimeoutSeconds = 900;
 
 interface FunctionTimeout {
-  /** An assumption, unless `source` is "literal". */
+  /** The function's timeout if `source` is "literal", and otherwise `assumedTimeoutSeconds`. */
   readonly seconds: number;
   readonly source: "literal" | "token" | "imported";
 }

@@ -98,7 +98,10 @@ export class AppSecrets {
     return { ARN: toSecretArn(Name, region), Name, SecretString };
   }
 
-  /** Unlike AWS, it keeps an ARN's last six characters if they belong to a known name. */
+  /**
+   * Returns the name of the secret that a name or ARN identifies. A name such as `db-secret` ends
+   * like an ARN's random suffix, so a known name is tried before that suffix is removed.
+   */
   #toName(id: string): string {
     const name = id.replace(arnPrefix, "");
     return this.#values.has(name) || this.#overrides.has(name) ? name : toSecretName(id);
@@ -134,7 +137,7 @@ function toSecretName(id: string): string {
   return id.startsWith("arn:") ? id.replace(arnPrefix, "").replace(anySuffix, "") : id;
 }
 
-/** Returns the complete ARN. Secrets Manager looks in the request's region, whatever an ARN names. */
+/** Returns the secret's complete ARN in `region`, even if `id` is an ARN of another region. */
 export function toSecretArn(id: string, region: string): string {
   return buildArn("secretsmanager", region, `secret:${toSecretName(id)}${arnSuffix}`);
 }
