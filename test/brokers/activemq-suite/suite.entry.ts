@@ -8,7 +8,7 @@ import { prepareActiveMqSuite } from "../support/java.ts";
 import { findDifference, type KnownDifference, minPassedCount } from "./known-failures.ts";
 import { runTests, type TestResult } from "./run-tests.ts";
 import { startActiveMq, startSpanMq } from "./servers.ts";
-import { readTestNames, testListFile } from "./test-list.ts";
+import { groupByBroker, readTestNames, testListFile } from "./test-list.ts";
 
 const help = `npm run activemq-suite -- [--only REGEX] [--target NAME] [--concurrency N]
 
@@ -31,12 +31,16 @@ await runCommand(help, ["only", "target", "concurrency"], async (flags) => {
 
   process.env.POWERTOOLS_METRICS_DISABLED = "true";
   prepareActiveMqSuite(testListFile);
-  const server = usesGateway ? await startSpanMq(names.length) : await startActiveMq();
-  const results = await runTests(names, {
-    url: server.url,
-    concurrency,
-    onResult: (result) => print(describeResult(result, explain(result)?.documentedAs)),
-  }).finally(server.stop);
+  const results: TestResult[] = [];
+  for (const group of groupByBroker(names)) {
+    const server = usesGateway ? await startSpanMq(group.length) : await startActiveMq();
+    const groupResults = await runTests(group, {
+      url: server.url,
+      concurrency,
+      onResult: (result) => print(describeResult(result, explain(result)?.documentedAs)),
+    }).finally(server.stop);
+    results.push(...groupResults);
+  }
 
   const failed = results.filter(({ error }) => error !== undefined);
   const unexpected = failed.filter((result) => !explain(result));

@@ -10,3 +10,17 @@ export const testListFile = join(import.meta.dirname, "tests.txt");
 export function readTestNames(): string[] {
   return readFileSync(testListFile, "utf8").trim().split("\n");
 }
+
+/** These wait for control to move messages after a consumer has opened or closed. */
+const waitsForControl = /ExclusiveConsumerTest|QueueSelectorTest/;
+
+/**
+ * Returns the tests for each broker. The tests that wait for control get their own broker. On the
+ * emulators, maintaining the other tests' destinations can delay control past a receive's timeout.
+ */
+export function groupByBroker(names: readonly string[]): string[][] {
+  return [
+    names.filter((name) => waitsForControl.test(name)),
+    names.filter((name) => !waitsForControl.test(name)),
+  ].filter((group) => group.length > 0);
+}

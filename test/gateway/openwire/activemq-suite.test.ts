@@ -6,7 +6,7 @@ import {
   knownDifferences,
   listTests,
 } from "../../brokers/activemq-suite/known-failures.ts";
-import { readTestNames } from "../../brokers/activemq-suite/test-list.ts";
+import { groupByBroker, readTestNames } from "../../brokers/activemq-suite/test-list.ts";
 
 const page = readFileSync(packageFile("docs/reference/differences.md"), "utf8");
 const openWirePage = readFileSync(packageFile("docs/guides/openwire.md"), "utf8");
@@ -40,4 +40,14 @@ test("a failure is known only for a listed test with its listed symptom", () => 
   expect(explain(listed, reordered)?.documentedAs).toBe("Can deliver them in another order");
   expect(explain(listed, lost)).toBeUndefined();
   expect(explain("TimeStampTest#test", reordered)).toBeUndefined();
+});
+
+test("each test runs once, and an exclusive consumer's takeover runs apart from the topics", () => {
+  const groups = groupByBroker(testNames);
+  const takeover = "ExclusiveConsumerTest#testFailoverToAnotherExclusiveConsumerCreatedFirst";
+
+  expect(groups.flat().toSorted()).toEqual(testNames.toSorted());
+  expect(groups[0]).toContain(takeover);
+  expect(groups[0]?.filter((name) => name.includes("Topic"))).toEqual([]);
+  expect(groupByBroker([takeover])).toEqual([[takeover]]);
 });
