@@ -35,3 +35,10 @@ test.for([343408, 343720])(
     expect(findViolations(await runMeshScenario(seed))).toEqual([]);
   },
 );
+
+test.for([18088, 455896])(
+  "a takeover can repeat both copies that the former owner left unsettled, with seed %i",
+  async (seed) => {
+    expect(findViolations(await runMeshScenario(seed))).toEqual([]);
+  },
+);

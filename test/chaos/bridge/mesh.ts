@@ -16,6 +16,7 @@ import { trackRecipients } from "../recipients.ts";
 import { createBridgeFaults } from "./faults.ts";
 import { drawMesh, type MeshLayout, type MeshMember } from "./mesh-layout.ts";
 import { injectRouteFaults } from "./route-faults.ts";
+import { type RouteWindows, trackRouteWindows } from "./route-windows.ts";
 
 const minute = 60_000;
 /** Ends a scenario in which messages circle for ever. They then count as stuck. */
@@ -26,6 +27,7 @@ interface MeshContext {
   readonly injector: FaultInjector;
   readonly ledger: Ledger;
   readonly routeStore: Audit<null>;
+  readonly windows: RouteWindows;
 }
 
 /**
@@ -45,11 +47,9 @@ export async function runMeshScenario(
   const injector = createCellFaultInjector(draw);
   const ledger = createLedger();
   const layout = changeLayout(drawMesh(cell, draw));
-  const takenOverKeys: string[] = [];
-  const routeStore = injectRouteFaults(createMemoryAudit(), injector, cell, (key) =>
-    takenOverKeys.push(key),
-  );
-  const mesh = createMesh(layout, { cell, injector, ledger, routeStore });
+  const windows = trackRouteWindows();
+  const routeStore = injectRouteFaults(createMemoryAudit(), injector, cell, windows.recordTakeover);
+  const mesh = createMesh(layout, { cell, injector, ledger, routeStore, windows });
 
   injector.begin();
   let sent = 0;
@@ -69,11 +69,7 @@ export async function runMeshScenario(
   for (const bridge of mesh.bridges) bridge.setTarget("accepts");
   await mesh.runFor(Number.POSITIVE_INFINITY);
 
-  // The claim's first owner may have sent the message without settling the claim.
-  for (const key of takenOverKeys) {
-    const origin = key.slice(key.lastIndexOf("|") + 1);
-    ledger.opened("bridge-unsettled", findBodies(mesh.bodyByOrigin.get(origin)));
-  }
+  ledger.opened("bridge-unsettled", windows.listPermitted());
   const left = mesh.bridges.flatMap(({ harness }) =>
     findBodies(harness.left().map((queue) => harness.bodies(queue))),
   );
@@ -90,22 +86,23 @@ export async function runMeshScenario(
 function createMesh(layout: MeshLayout, context: MeshContext) {
   const bridges = layout.bridges.map((member) => createMeshBridge(member, context));
   const createId = createIdSequence("published");
-  const bodyByOrigin = new Map<string, string>();
   let now = bridges[0]?.harness.world.now ?? 0;
 
   function publish(topic: string, wire: WireMessage): void {
     const id = createId();
     context.ledger.received(topic, wire.body);
-    for (const { from, harness } of bridges)
-      if (from === topic) harness.send(createEnvelope(topic, id, wire));
+    for (const { name, harness } of bridges.filter(({ from }) => from === topic)) {
+      context.windows.recordArrival(name, wire.body);
+      harness.send(createEnvelope(topic, id, wire));
+    }
   }
 
   /** Each harness has its own target queue, which stands for the publications to that topic. */
   function publishBridgedMessages(): void {
-    for (const { to, harness } of bridges) {
+    for (const { name, to, harness } of bridges) {
       for (const record of harness.queues.receive("target", 10_000, minute) ?? []) {
         const [, origin = ""] = /"#([\w-]+)"/.exec(record.attributes.SpanMQ?.value ?? "") ?? [];
-        bodyByOrigin.set(origin, record.body);
+        context.windows.recordSend(name, record.body, origin);
         publish(to, record);
         harness.queues.remove("target", record.receipt);
       }
@@ -138,7 +135,7 @@ function createMesh(layout: MeshLayout, context: MeshContext) {
     if (Number.isFinite(end)) setClock(end);
   }
 
-  return { bridges, bodyByOrigin, publish, runFor };
+  return { bridges, publish, runFor };
 }
 
 function createMeshBridge(
@@ -181,7 +178,7 @@ function createMeshBridge(
     target = behaviour;
     harness.world.getTargetBehaviour = () => behaviour;
   }
-  return { from, to, harness, setTarget };
+  return { name: settings.name, from, to, harness, setTarget };
 }
 
 function toTopicArn(topic: string): string {

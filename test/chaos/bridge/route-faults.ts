@@ -9,13 +9,13 @@ const rarity = 12;
 /**
  * Injects failures into the store in which a mesh's bridges claim messages.
  *
- * @param onTakeover Receives the key of each expired claim that a bridge has taken over.
+ * @param onTakeover Receives the former owner and the origin of each claim that changes its owner.
  */
 export function injectRouteFaults(
   store: Audit<null>,
   injector: FaultInjector,
   cell: Cell,
-  onTakeover: (key: string) => void,
+  onTakeover: (formerOwner: string, origin: string) => void,
 ): Audit<null> {
   const fails = (fault: string, port: string) => injector.tryInject(fault, port, rarity, cell);
   return {
@@ -32,7 +32,8 @@ export function injectRouteFaults(
       const answer = await store.takeOver(claim, record, now);
       if (answer !== "granted") return answer;
       injector.recordFault("expired claim", "route takeOver", cell);
-      if (record.owner !== claim.owner) onTakeover(claim.key);
+      const origin = claim.key.slice(claim.key.lastIndexOf("|") + 1);
+      if (record.owner !== claim.owner) onTakeover(record.owner, origin);
       return fails("response lost", "route takeOver") ? "lost" : answer;
     },
     async settle(claims, now) {
