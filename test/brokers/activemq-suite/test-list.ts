@@ -11,7 +11,7 @@ export function readTestNames(): string[] {
   return readFileSync(testListFile, "utf8").trim().split("\n");
 }
 
-/** These wait for control to move messages after a consumer has opened or closed. */
+/** These tests wait for the control function to move messages after a consumer opens or closes. */
 const waitsForControl = /ExclusiveConsumerTest|QueueSelectorTest/;
 
 /**
