@@ -18,7 +18,7 @@ export const windows = {
   "manual-redrive":
     "A handler crashes after a send, and the message is dead-lettered and redriven. A plain or previously redriven message gets a new id.",
   "bridge-unsettled":
-    "A bridge target accepts a batch, then the handler crashes, loses the response or cannot settle. Unsettled messages are resent with the same ids. They duplicate at a plain queue or topic, or at a broker to which the bridge's broker has no connector. Other brokers drop them.",
+    "A bridge target accepts a batch, then the handler crashes, loses the response or cannot settle. Unsettled messages are resent with the same ids, also by a bridge that takes over their route claim. They duplicate at a plain queue or topic, or at a broker to which the bridge's broker has no connector. Other brokers drop them.",
   "clock-skew":
     "Two handlers hold one message, and one takes over the other's live claim. Their clocks must differ by the remaining function timeout plus five seconds.",
   "not-audited":

@@ -4,16 +4,16 @@ export interface RouteWindows {
   recordArrival(bridge: string, body: string): void;
   /** Records that a copy from the bridge has reached its target. */
   recordSend(bridge: string, body: string, origin: string): void;
-  /** Records that another bridge has taken over this bridge's unsettled claim. */
-  recordTakeover(bridge: string, origin: string): void;
+  /** Records that a bridge has taken over another bridge's unsettled claim. */
+  recordTakeover(formerOwner: string, origin: string, newOwner: string): void;
   /** Lists each body once per permitted duplicate. */
   listPermitted(): readonly string[];
 }
 
 /**
  * The new owner of a claim does not know what the former owner sent, so each of those sends permits
- * one duplicate. There can be several, because a source can already hold duplicates. A repeated send
- * of one copy needs a window of its own.
+ * one duplicate. There can be several, because a source can already hold duplicates. Only one send
+ * counts per arrival, because `createBridgeFaults` already permits resends.
  */
 export function trackRouteWindows(): RouteWindows {
   const arrivals = new Map<string, number>();
@@ -25,7 +25,10 @@ export function trackRouteWindows(): RouteWindows {
     recordArrival: (bridge, body) =>
       void arrivals.set(`${bridge} ${body}`, countArrivals(bridge, body) + 1),
     recordSend: (bridge, body, origin) => void sends.push({ bridge, body, origin }),
-    recordTakeover: (bridge, origin) => void lostClaims.add(`${bridge} ${origin}`),
+    recordTakeover: (formerOwner, origin, newOwner) => {
+      lostClaims.add(`${formerOwner} ${origin}`);
+      lostClaims.delete(`${newOwner} ${origin}`);
+    },
     listPermitted: () =>
       [...lostClaims].flatMap((claim) =>
         sends
