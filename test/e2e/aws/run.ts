@@ -6,6 +6,7 @@ import { confirm } from "../../../cli/admin/confirm.ts";
 import { print } from "../../../cli/terminal/output.ts";
 import { type Account, createClients, regions, type Variables } from "../../support/e2e/account.ts";
 import { repository, searchPath } from "../../support/e2e/command.ts";
+import { killProcessGroup } from "../../support/process-group.ts";
 import { cleanUp } from "./cleanup.ts";
 import { openSandbox, type Sandbox } from "./fixtures.ts";
 import { probes } from "./probes.ts";
@@ -108,13 +109,7 @@ async function runSuite({ id, env, run, signal }: Sandbox, folder: string): Prom
     stdio: ["ignore", "inherit", "inherit"],
     env: { ...env, PATH: searchPath, TMPDIR: folder, SPANMQ_E2E_RUN: run, SPANMQ_E2E_ACCOUNT: id },
   });
-  function killGroup(): void {
-    try {
-      if (child.pid) process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // Every process of the group has exited.
-    }
-  }
+  const killGroup = (): void => killProcessGroup(child);
   signal.addEventListener("abort", killGroup);
   const [code] = await once(child, "exit");
   signal.removeEventListener("abort", killGroup);

@@ -3,8 +3,11 @@ import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
+import { killProcessGroup } from "../../support/process-group.ts";
 
 export type Environment = Readonly<Record<string, string>>;
+
+const commandTimeoutMs = 550_000;
 
 /** A user's project outside the checkout. Commands see neither the checkout's tools nor AWS. */
 export class Project {
@@ -73,29 +76,45 @@ export class Project {
 
   /** Runs a command and returns its standard output. Rejects with all output if it fails. */
   async run(command: readonly string[], environment: Environment = {}): Promise<string> {
-    const child = this.start(command, environment);
+    const [program = "", ...args] = command;
+    const env = this.#createEnvironment(environment);
+    const child = spawn(program, args, { cwd: this.folder, env, detached: true });
+    let timedOut = false;
+    // spawn's own timeout only sends SIGTERM, after which npm still waits for its scripts.
+    const timer = setTimeout(() => {
+      timedOut = true;
+      killProcessGroup(child);
+    }, commandTimeoutMs);
     const [stdout, stderr, [exitCode]] = await Promise.all([
       text(child.stdout),
       text(child.stderr),
       once(child, "close"),
-    ]);
-    if (exitCode !== 0)
-      throw new Error(`${command.join(" ")} exited with ${exitCode}\n${stdout}\n${stderr}`);
-    return stdout.trim();
+    ]).finally(() => clearTimeout(timer));
+    if (exitCode === 0 && !timedOut) return stdout.trim();
+    const problem = timedOut
+      ? `timed out after ${commandTimeoutMs / 1_000} s`
+      : `exited with ${exitCode}`;
+    throw new Error(`${command.join(" ")} ${problem}\n${stdout}\n${stderr}`);
   }
 
-  /** Starts a command with the project's own programs first on the path, as `npx` does. */
+  /** Starts a command that the caller stops. */
   start(
     [program = "", ...args]: readonly string[],
     environment: Environment = {},
   ): ChildProcessWithoutNullStreams {
+    const env = this.#createEnvironment(environment);
+    return spawn(program, args, { cwd: this.folder, env, timeout: commandTimeoutMs });
+  }
+
+  /** Puts the project's own programs first on the path, as `npx` does. */
+  #createEnvironment(environment: Environment): NodeJS.ProcessEnv {
     const systemPath = (process.env.PATH ?? "")
       .split(delimiter)
       .filter((folder) => !folder.includes("node_modules"));
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(AWS_|CDK_(?!VALIDATION)|NODE_(PATH|ENV|COMPILE_CACHE)$)/.test(name),
     );
-    const env = {
+    return {
       ...Object.fromEntries(inherited),
       PATH: [...this.#programFolders, ...systemPath].join(delimiter),
       AWS_CONFIG_FILE: this.path("no-aws-config"),
@@ -106,6 +125,5 @@ export class Project {
       CDK_DISABLE_VERSION_CHECK: "true",
       ...environment,
     };
-    return spawn(program, args, { cwd: this.folder, env, timeout: 550_000 });
   }
 }
