@@ -9,6 +9,11 @@ export type Environment = Readonly<Record<string, string>>;
 
 const commandTimeoutMs = 550_000;
 
+const platform = `${process.platform}-${process.arch}`;
+
+/** The `node` package would install this one from a script, with a second npm process. */
+const nodeBinaryPackage = platform === "darwin-arm64" ? `node-bin-${platform}` : `node-${platform}`;
+
 /** A user's project outside the checkout. Commands see neither the checkout's tools nor AWS. */
 export class Project {
   readonly folder: string;
@@ -60,8 +65,8 @@ export class Project {
    */
   async useNode(version: string): Promise<void> {
     const tools = new Project(`${this.folder} tools`);
-    tools.write("package.json", { private: true, allowScripts: { node: true } });
-    await tools.install(`node@${version}`, "npm@10");
+    tools.write("package.json", { private: true });
+    await tools.install("--ignore-scripts", `${nodeBinaryPackage}@${version}`, "npm@10");
     this.useProgramsOf(tools);
   }
 
