@@ -721,7 +721,7 @@ describe("while the counts lag", () => {
 
   test.for([
     [{ depths }, oneLeft],
-    [{ delayed: 1 }, "1 of its scheduled messages"],
+    [{ delayed: 1 }, "1 of its scheduled messages or retries"],
   ] as const)("a forced promotion is not ended or reversed with %j", async ([scene, text]) => {
     for (const isReversed of [false, true]) {
       const promotion = { ...forced, acknowledgedAt: Date.now() };
