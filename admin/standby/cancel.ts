@@ -1,4 +1,4 @@
-import { jobRows } from "../../core/broker/state/rows.ts";
+import { failoverRows, jobRows } from "../../core/broker/state/rows.ts";
 import { brokerId } from "../../core/ids.ts";
 import { isPromotionRequest } from "../../core/standby/job-request.ts";
 import { cancelledReason, isRunning, type JobRecord } from "../../core/standby/jobs.ts";
@@ -11,31 +11,48 @@ import { replacedError, type WaitOptions, waitForRecovery } from "./wait.ts";
 /** Returns a job's new row, or undefined to let it run. `current` is the promotion in effect. */
 type JobChange = (job: JobRecord, current: Promotion | undefined) => JobRecord | undefined;
 
-/** An end applies only to the promotions that were requested before it. */
-export interface EndRequest extends BrokerPair, WaitOptions {
-  /** The ids of the promotion jobs that the standby had when the end began. */
-  readonly earlierJobs: ReadonlySet<string>;
+/** The promotions that a pair's standby has been asked for. */
+interface PromotionRequests {
+  /** The ids of the promotion jobs that the standby has not refused. */
+  readonly jobs: ReadonlySet<string>;
+  /** When a `RegionFailover` last answered a request to promote with an existing job. */
+  readonly joinedAt: number | undefined;
 }
 
-/** Lists the ids of the pair's promotion jobs that the standby has not refused. */
-export async function listPromotionJobs(
+/** An end applies only to the promotions that were requested before it. */
+export interface EndRequest extends BrokerPair, WaitOptions {
+  /** What the standby had been asked for when the end began. */
+  readonly earlier: PromotionRequests;
+}
+
+export async function readPromotionRequests(
   network: AdminNetwork,
   { from, to }: BrokerPair,
-): Promise<string[]> {
-  const rows = await jobRows((await network.open(to)).stateStore).list();
-  return rows
+): Promise<PromotionRequests> {
+  const { stateStore } = await network.open(to);
+  const [rows, failover] = await Promise.all([
+    jobRows(stateStore).list(),
+    failoverRows(stateStore).read(from),
+  ]);
+  const jobs = rows
     .filter(({ value: { request } }) => isPromotionRequest(request) && request.from === from)
     .filter(({ value }) => value.phase !== "refused")
     .map(({ id }) => id);
+  return { jobs: new Set(jobs), joinedAt: failover?.value.joinedAt };
 }
 
 /**
  * Throws if a promotion was requested after the end began. Call it after choosing the end's epoch,
  * so that a job which it does not see takes a higher one.
  */
-export async function requireNoLaterJob(network: AdminNetwork, request: EndRequest): Promise<void> {
-  const jobs = await listPromotionJobs(network, request);
-  if (jobs.some((id) => !request.earlierJobs.has(id))) throw replacedError(request);
+export async function requireNoLaterPromotion(
+  network: AdminNetwork,
+  request: EndRequest,
+): Promise<void> {
+  const { earlier } = request;
+  const { jobs, joinedAt } = await readPromotionRequests(network, request);
+  const hasLaterJob = [...jobs].some((id) => !earlier.jobs.has(id));
+  if (hasLaterJob || joinedAt !== earlier.joinedAt) throw replacedError(request);
 }
 
 /**
@@ -73,12 +90,12 @@ async function changeJobs(
   request: EndRequest,
   change: JobChange,
 ): Promise<boolean> {
-  const { from, to, earlierJobs } = request;
+  const { from, to, earlier } = request;
   const rows = jobRows((await network.open(to)).stateStore);
   const changed = new Set<string>();
   await waitForRecovery(async () => {
     const running = (await rows.list()).filter(
-      ({ id, value }) => earlierJobs.has(id) && isRunning(value),
+      ({ id, value }) => earlier.jobs.has(id) && isRunning(value),
     );
     const { record } = await network.open(to);
     const stored = findPromotionBetween(record, brokerId(from), brokerId(to));

@@ -25,8 +25,8 @@ import { type Backlogs, describeProgress, measureBacklogs } from "./backlogs.ts"
 import {
   cancelWaitingJobs,
   type EndRequest,
-  listPromotionJobs,
-  requireNoLaterJob,
+  readPromotionRequests,
+  requireNoLaterPromotion,
   stopRecoveries,
 } from "./cancel.ts";
 import { restoreFunctions } from "./fifo-functions.ts";
@@ -147,7 +147,7 @@ export async function endPromotion(
 ): Promise<void> {
   requireOptions("endPromotion", options);
   checkWaitOptions(options);
-  const request = { ...options, earlierJobs: new Set(await listPromotionJobs(network, options)) };
+  const request = { ...options, earlier: await readPromotionRequests(network, options) };
   if ((await cancelWaitingJobs(network, request)) && !(await isInEffect(network, request))) {
     const warning = "the promotion was cancelled before it sent any message";
     request.onProgress?.({ ...sumCounts(request.from, request.to, []), warning });
@@ -169,7 +169,7 @@ export async function endPromotion(
   const pair = await openPair(network, request);
   const [source, target] = pair;
   const wanted = decide(source, target, { isEnded: true });
-  await requireNoLaterJob(network, request);
+  await requireNoLaterPromotion(network, request);
   const promotion = findRunningDecision(pair, wanted) ?? wanted;
   const { from, to } = promotion;
   const current = requirePromotion(target, promotion);

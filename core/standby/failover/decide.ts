@@ -106,7 +106,7 @@ function isEndRunning({ endingUntil }: FailoverRecord): boolean {
 /** Adds this check's verdict and request, and drops what belongs to an earlier promotion. */
 function updateRecord(facts: Facts, stored: FailoverRecord | undefined): FailoverRecord {
   const { now, action, role, takeover } = facts;
-  const { ownJobs = [], endEpoch, endingUntil = 0, failedEnd } = stored ?? {};
+  const { ownJobs = [], joinedAt, endEpoch, endingUntil = 0, failedEnd } = stored ?? {};
   const judgement = judgePrimary(facts);
   const mode = chooseMode(facts, stored);
   // A missed check restarts the count, because the primary may have worked during the gap.
@@ -122,6 +122,7 @@ function updateRecord(facts: Facts, stored: FailoverRecord | undefined): Failove
     since: isConsecutive ? stored.since : now,
     checkedAt: now,
     ownJobs,
+    joinedAt,
     endEpoch: action === "end" || endEpoch === takeover?.epoch ? takeover?.epoch : undefined,
     endingUntil: keepsLease ? endingUntil : undefined,
     failedEnd: failedEnd?.epoch === takeover?.epoch ? failedEnd : undefined,
@@ -207,8 +208,10 @@ function promoteAutomatically(situation: Situation): Choice {
 
 /** Joins an existing job or starts one. The promotion then belongs to the caller. */
 function promoteOnRequest(situation: Situation): Choice {
-  const jobId = findSufficientJob(situation) ?? getNextJobId(situation);
-  return startPromotion(situation.record, jobId, []);
+  const { record, now } = situation;
+  const jobId = findSufficientJob(situation);
+  if (!jobId) return startPromotion(record, getNextJobId(situation), []);
+  return startPromotion({ ...record, joinedAt: now }, jobId, []);
 }
 
 /**

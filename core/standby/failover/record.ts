@@ -10,6 +10,8 @@ export interface FailoverRecord extends Judgement {
   readonly next?: PlannedStep | undefined;
   /** The jobs whose promotions the function may end without being asked. */
   readonly ownJobs: readonly string[];
+  /** When a caller's `promote` last joined an existing job. It overrides an end that began earlier. */
+  readonly joinedAt?: number | undefined;
   /** The epoch of the promotion that a caller has asked to end. */
   readonly endEpoch?: number | undefined;
   /** An invocation is ending the promotion, at most until then. */

@@ -31,20 +31,25 @@ async function startFunction() {
   return { aws, admin, invoke };
 }
 
-test("the function's promotion wins against a command's running end", async () => {
-  const { aws, admin, invoke } = await startFunction();
-  aws.fail(regions.us, "error");
-  await admin.promote(pair);
-  aws.restore(regions.us);
+// For up to a minute after its return, the primary's table answers but shows no recent work.
+test.for([1, 70])(
+  "the function's promotion %d seconds into a command's end wins",
+  async (seconds) => {
+    const { aws, admin, invoke } = await startFunction();
+    aws.fail(regions.us, "error");
+    await admin.promote(pair);
+    await sleep(2 * minuteMs);
+    aws.restore(regions.us);
 
-  const ending = admin.endPromotion(pair).catch((error: Error) => error.message);
-  await sleep(70_000);
-  expect(await invoke({ action: "promote" })).toMatchObject({ state: "promoted" });
+    const ending = admin.endPromotion(pair).catch((error: Error) => error.message);
+    await sleep(seconds * 1_000);
+    expect(await invoke({ action: "promote" })).toMatchObject({ state: "promoted" });
 
-  expect(await ending).toContain("a later decision between us and eu replaced this one");
-  await sleep(2 * minuteMs);
-  expect((await admin.status()).standbys[1]?.promotion).toMatchObject(pair);
-});
+    expect(await ending).toContain("a later decision between us and eu replaced this one");
+    await sleep(2 * minuteMs);
+    expect((await admin.status()).standbys[1]?.promotion).toMatchObject(pair);
+  },
+);
 
 test("the function refuses a copied option, and names the keys that it ignores", async () => {
   const { admin, invoke } = await startFunction();

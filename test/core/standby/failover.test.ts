@@ -127,6 +127,12 @@ describe("a request to promote", () =>
     ["joins no job that an end stops", { runningJob: "a" }, { endingUntil: now + 1 }, newJob],
   ]));
 
+test("the record keeps the time at which a request to promote joined a job", () => {
+  const { record } = decide("promote", { runningJob: "a" }, {});
+  expect(record.joinedAt).toBe(now);
+  expect(decide("check", { now: now + minuteMs }, record).record.joinedAt).toBe(now);
+});
+
 describe("a request to end", () =>
   testSteps("end", [
     ["does nothing without a promotion", {}, {}, undefined],
