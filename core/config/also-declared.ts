@@ -1,9 +1,14 @@
 // CloudFormation refuses a name that is taken. Each broker therefore knows which of its destinations
 // the other brokers' stacks declare, and tells those brokers not to create them on demand.
 
-import { type DestinationKey, toDestinationKey } from "../destination/destination.ts";
+import {
+  type DestinationKey,
+  toDestination,
+  toDestinationKey,
+} from "../destination/destination.ts";
 import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
+import { canAutoCreate } from "./auto-create.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 
 /** Records which of a broker's declared destinations `others` declare too. */
@@ -29,6 +34,17 @@ export function findDeclaringBrokers(
   key: DestinationKey,
 ): readonly BrokerId[] | undefined {
   return alsoDeclared?.find(({ destinations }) => destinations.includes(key))?.brokers;
+}
+
+/**
+ * Lists the destinations that `peer` declares too, and that cannot be created on first use, such as
+ * FIFO topics. This broker's own `autoCreateDestinations` stands in for the peer's, which it lacks.
+ */
+export function listNonCreatableAt(config: BrokerConfig, peer: BrokerId): DestinationKey[] {
+  return (config.alsoDeclared ?? [])
+    .filter(({ brokers }) => brokers.includes(peer))
+    .flatMap(({ destinations }) => destinations)
+    .filter((key) => !canAutoCreate(config, toDestination(key)));
 }
 
 /** Lists the keys of a broker's declared queues and topics. */

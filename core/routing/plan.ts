@@ -147,6 +147,8 @@ type RetryReason =
   | "home-moving"
   /** The route to the queue's home leads back to a broker that sent the message here. */
   | "home-differs"
+  /** A peer has forwarded the message before this broker's stack declares its destination. */
+  | "not-declared"
   | "behind-set-aside"
   | "behind-replay"
   | "unknown-destination"

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
-import { findDeclaringBrokers, withAlsoDeclared } from "../../../core/config/also-declared.ts";
+import {
+  findDeclaringBrokers,
+  listNonCreatableAt,
+  withAlsoDeclared,
+} from "../../../core/config/also-declared.ts";
 import { omitRepeatedDeclarations } from "../../../core/demand/declarations.ts";
 import type { DemandGroup } from "../../../core/demand/demand.ts";
+import { brokerId } from "../../../core/ids.ts";
 import { aBrokerConfig } from "../../support/broker-config.ts";
 import { networkOf } from "../../support/simulator/topologies.ts";
 
@@ -27,6 +32,15 @@ test("groups a broker's destinations by the other brokers that declare them", ()
 
 test("stores nothing if no destination is declared twice", () => {
   expect(describeUs({ us: { queues: ["own"] } })).not.toHaveProperty("alsoDeclared");
+});
+
+test("a probe lists only the peer's destinations that nothing creates on first use", () => {
+  const config = describeUs({
+    us: { topics: ["a", "a.fifo", "b.fifo"] },
+    eu: { topics: ["a", "a.fifo"] },
+    ap: { topics: ["b.fifo"] },
+  });
+  expect(listNonCreatableAt(config, brokerId("eu"))).toEqual(["topic://a.fifo"]);
 });
 
 test("demand that is passed on names the brokers only on each origin's shortest path", () => {

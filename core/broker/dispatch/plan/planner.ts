@@ -42,7 +42,7 @@ import {
 } from "../../handover/dispatch/plan.ts";
 import type { PlannedMessage, RoutableMessage } from "../../messages/types.ts";
 import { findDeferredExpiries, markArrivalIfLate, mayBeRecovered } from "../../standby/routing.ts";
-import { planAwaitedQueues } from "./awaited-queues.ts";
+import { planAwaitedDestinations } from "./awaited-destinations.ts";
 import { balanceGroup, balanceLoad } from "./balance.ts";
 import { readBlockers } from "./blockers.ts";
 import { type CapacityLookup, loadCapacity } from "./capacity.ts";
@@ -62,7 +62,7 @@ interface PlanningContext {
   readonly views: ReadonlyMap<DestinationKey, DestinationView>;
   /** The plans of messages for temporary destinations, which have no view. */
   readonly temporaryPlans: ReadonlyMap<Message, Plan>;
-  /** The plans of messages that wait for a deployment to declare their FIFO queue. */
+  /** The plans of messages that wait for a deployment to declare their destination. */
   readonly awaitingPlans: ReadonlyMap<Message, Plan>;
   /** Expired messages that are routed as usual, because a promotion may be unannounced. */
   readonly deferredExpiries: ReadonlySet<Message>;
@@ -126,6 +126,9 @@ async function loadContext(
   const needingViews = messages.filter(({ message }) => !temporaryPlans.has(message));
   const keys = new Set(needingViews.map(({ message }) => toDestinationKey(message.destination)));
   const views = await ports.views.read([...keys]);
+  const withoutViews = needingViews.filter(
+    ({ message }) => !views.has(toDestinationKey(message.destination)),
+  );
   const allViews = [...views.values()];
   const standardViews = allViews.filter(({ destination }) => !isFifo(destination));
   // A FIFO topic's message is only published here. It meets its links' blockers on the feed.
@@ -137,7 +140,7 @@ async function loadContext(
     openBreakers: broker,
     views,
     temporaryPlans,
-    awaitingPlans: await planAwaitedQueues(ports, needingViews, broker),
+    awaitingPlans: await planAwaitedDestinations(ports, withoutViews, broker),
     deferredExpiries: await findDeferredExpiries(ports.stateStore, messages, broker, now),
     getPolicy,
     getCapacity: await loadCapacity(ports.depthEstimates, standardViews, (view) =>

@@ -1,0 +1,118 @@
+// A peer can forward to a new destination before the stack that declares it is deployed.
+import { expect, test } from "vitest";
+import { connectAdmin } from "../../../admin/index.ts";
+import type { Stack } from "../../../local/template/template.ts";
+import { sleep } from "../../support/virtual-aws/running-clock.ts";
+import { startVirtualNetwork } from "../../support/virtual-aws/virtual-network.ts";
+import { prepareNetwork } from "../enforced-account.ts";
+import { regions } from "../network.ts";
+import { minuteMs } from "./world.ts";
+
+interface Version {
+  readonly link?: object;
+  readonly us?: object;
+  readonly eu?: object;
+}
+
+/** `old.fifo` gives the link its FIFO lane from the start. */
+function describePair({ link, us, eu }: Version): readonly [Stack, Stack] {
+  const { stacks } = prepareNetwork({
+    edition: 2027,
+    defaults: { topics: ["old.fifo"] },
+    bestEffortFifoQueues: ["news.a.fifo"],
+    brokers: { us: { region: regions.us, ...us }, eu: { region: regions.eu, ...eu } },
+    links: [{ link: "us <-> eu", ...link }],
+  });
+  const find = (region: string) => stacks.find((stack) => stack.region === region) as Stack;
+  return [find(regions.us), find(regions.eu)];
+}
+
+function include(destination: string): object {
+  return { staticallyIncludedDestinations: [destination] };
+}
+
+async function start(version: Version) {
+  const aws = await startVirtualNetwork(describePair(version), { instantCalls: true });
+  const brokers = [{ broker: "eu", region: regions.eu, env: aws.environmentFor(regions.eu) }];
+  const admin = await connectAdmin({ network: "shop", brokers });
+  async function listDeadLetters(): Promise<unknown[]> {
+    return (await admin.listDeadLetters({ broker: "eu" })).map(({ reason }) => reason);
+  }
+  async function sendTwo(destination: string): Promise<void> {
+    const us = await aws.connect("us");
+    const options = destination.endsWith(".fifo") ? { groupId: "group" } : {};
+    for (const text of ["first", "second"])
+      await us[destination.startsWith("topic") ? "publish" : "send"](destination, text, options);
+  }
+  return { aws, listDeadLetters, sendTwo };
+}
+
+const fifoTopic = { topics: ["news.a.fifo"] };
+const noAutoCreate = { autoCreateDestinations: [] };
+
+test("a wildcard subscriber gets a new FIFO topic's first events in order", async () => {
+  const { aws, listDeadLetters, sendTwo } = await start({});
+  const received: string[] = [];
+  await (await aws.connect("eu")).subscribe("news.>", ({ text }) => void received.push(text));
+  const [us, eu] = describePair({ us: fifoTopic, eu: fifoTopic });
+
+  await aws.deployNetwork([us]);
+  await sendTwo("topic://news.a.fifo");
+  await sleep(20 * minuteMs);
+  await aws.deployNetwork([eu]);
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual([]);
+  expect(received).toEqual(["first", "second"]);
+});
+
+test.for([
+  ["a FIFO queue", "queue://news.a.fifo", {}],
+  ["a queue that no broker may create", "queue://news.a", noAutoCreate],
+] as const)("the messages of %s wait behind a static wildcard", async ([, queue, broker]) => {
+  const link = include("queue://news.>");
+  const { aws, listDeadLetters, sendTwo } = await start({ link, us: broker, eu: broker });
+  const declaring = { ...broker, queues: [queue.replace("queue://", "")] };
+  const [us, eu] = describePair({ link, us: declaring, eu: declaring });
+
+  await aws.deployNetwork([us]);
+  await sendTwo(queue);
+  await sleep(5 * minuteMs);
+  await aws.deployNetwork([eu]);
+  const received: string[] = [];
+  await (await aws.connect("eu")).consume(queue, ({ text }) => void received.push(text));
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual([]);
+  expect(received.toSorted()).toEqual(["first", "second"]);
+});
+
+test("a new static include's messages wait at a broker that may not create the queue", async () => {
+  const { aws, listDeadLetters, sendTwo } = await start({ eu: noAutoCreate });
+  const queues = ["news.a"];
+  const link = include("queue://news.a");
+  const [us, eu] = describePair({ link, us: { queues }, eu: { ...noAutoCreate, queues } });
+
+  await aws.deployNetwork([us]);
+  await sendTwo("queue://news.a");
+  await sleep(5 * minuteMs);
+  await aws.deployNetwork([eu]);
+  const received: string[] = [];
+  await (await aws.connect("eu")).consume("news.a", ({ text }) => void received.push(text));
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual([]);
+  expect(received.toSorted()).toEqual(["first", "second"]);
+});
+
+test("a FIFO topic's events become dead letters at a broker that will not declare it", async () => {
+  const { listDeadLetters, sendTwo } = await start({
+    link: include("topic://news.>"),
+    us: fifoTopic,
+  });
+
+  await sendTwo("topic://news.a.fifo");
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual(["not-creatable", "not-creatable"]);
+});
