@@ -255,7 +255,7 @@ test("waits for scheduled messages beyond its timeout, and shows what it waits f
 
   expect(waits).toContain("broker us to confirm the promotion");
   expect(waits).toContainEqual(
-    expect.stringMatching(/scheduled messages, which can take until \d{4}-/),
+    expect.stringMatching(/scheduled messages or retries, which can take until \d{4}-/),
   );
   await sleep(30 * minuteMs);
   expect([received, countSwitches()]).toEqual([["in 12", "in 40"], 0]);

@@ -1,6 +1,7 @@
 // A peer can forward to a new destination before the stack that declares it is deployed.
-import { expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
+import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../../support/virtual-aws/virtual-network.ts";
@@ -46,6 +47,9 @@ async function start(version: Version) {
   }
   return { aws, listDeadLetters, sendTwo };
 }
+
+// Synthesis warns about each static wildcard.
+beforeEach(() => void vi.spyOn(console, "error").mockImplementation(() => {}));
 
 const fifoTopic = { topics: ["news.a.fifo"] };
 const noAutoCreate = { autoCreateDestinations: [] };
@@ -103,6 +107,19 @@ test("a new static include's messages wait at a broker that may not create the q
 
   expect(await listDeadLetters()).toEqual([]);
   expect(received.toSorted()).toEqual(["first", "second"]);
+});
+
+test("a message waits while its broker has stored only probes that are older", async () => {
+  const link = include("topic://news.>");
+  const { aws, listDeadLetters, sendTwo } = await start({ link });
+  const [us] = describePair({ link, us: fifoTopic, eu: fifoTopic });
+
+  aws.concurrencyLimits.set(toFunctionArn("spanmq-shop-eu-control", regions.eu), 0);
+  await aws.deployNetwork([us]);
+  await sendTwo("topic://news.a.fifo");
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual([]);
 });
 
 test("a FIFO topic's events become dead letters at a broker that will not declare it", async () => {
