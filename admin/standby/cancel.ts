@@ -72,6 +72,8 @@ export function cancelWaitingJobs(network: AdminNetwork, request: EndRequest): P
  * still has its subscriptions, which `--end` then merges.
  */
 export async function stopRecoveries(network: AdminNetwork, request: EndRequest): Promise<void> {
+  // A later request may have joined one of these jobs.
+  await requireNoLaterPromotion(network, request);
   const warning = `"promote --end" stopped the replay. Broker ${request.from} moves the rest itself`;
   await changeJobs(network, request, (job, current) => {
     if (current?.acknowledgedAt === undefined) return undefined;

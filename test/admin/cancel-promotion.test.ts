@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AdminBroker } from "../../admin/brokers/broker.ts";
 import { createAdmin } from "../../admin/connect.ts";
-import { jobRows, readBrokerRecord } from "../../core/broker/state/rows.ts";
+import { failoverRows, jobRows, readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
+import type { FailoverRecord } from "../../core/standby/failover/record.ts";
 import { bodies, simulate } from "../support/simulator/network.ts";
 import { readPromotions } from "../support/simulator/promotions.ts";
 import { consume } from "../support/simulator/shortcuts.ts";
@@ -50,7 +51,9 @@ async function setUp(policy: object) {
   }
   const network = toNetwork(["us", "eu"].map((id) => createFakeBroker(input, id, answerSqs)));
   const unreachable = new Set<string>();
+  const beforeOpen = vi.fn(async (_name: string) => {});
   async function open(name: string): Promise<AdminBroker> {
+    await beforeOpen(name);
     if (unreachable.has(name)) throw new Error("no answer");
     const { stateStore } = net.broker(name);
     const record = (await readBrokerRecord(stateStore)) as BrokerRecord;
@@ -64,6 +67,7 @@ async function setUp(policy: object) {
     net,
     admin,
     unreachable,
+    beforeOpen,
     /** Fails some of the calls that the standby function makes for its jobs. */
     disturb(fails: (call: string) => boolean) {
       standby.invocation = (ports, work) =>
@@ -162,6 +166,28 @@ describe.for([{}, { home: "us" }])("with the policy %j, --end", (policy) => {
     expect(await readPromotions(net, "us")).toMatchObject([{ isEnded: true }]);
     expect(client.bodies()).toEqual(sent);
   });
+});
+
+test("--end does not stop a recovery that a later request to promote has joined", async () => {
+  const { net, admin, beforeOpen, disturb, timeOut } = await setUp({});
+  let hasDecided = false;
+  disturb((call) => {
+    hasDecided ||= call.startsWith("events.send");
+    return hasDecided && call.startsWith("objects.");
+  });
+  await timeOut();
+  const { stateStore } = net.broker("eu");
+  const joined = { joinedAt: net.now() } as FailoverRecord;
+  // The end has noted the earlier requests before it first opens the primary.
+  beforeOpen.mockImplementation(async (name) => {
+    if (name === "us") await failoverRows(stateStore).tryWrite("us", joined, undefined);
+  });
+
+  await expect(admin.endPromotion(pair)).rejects.toThrow("a later decision");
+
+  const [job] = await jobRows(stateStore).list();
+  expect(job?.value.phase).toBe("sending");
+  expect(job?.value.state?.isStopped).toBeUndefined();
 });
 
 describe("if control stores the decision while --end cancels its job", () => {
