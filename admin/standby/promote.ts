@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { invalidArgument, requireOptions, type SpanMqError } from "../../client/internal.ts";
 import { writeDemotionNotice } from "../../core/broker/standby/promotion/notice.ts";
-import { helloRows } from "../../core/broker/state/rows.ts";
+import { helloRows, jobRows } from "../../core/broker/state/rows.ts";
 import { listGapsAtStandby } from "../../core/config/coverage.ts";
 import { listPrimariesOf, sendsReceipts } from "../../core/config/standby.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
@@ -87,13 +87,20 @@ export async function promote(
     result.destinations,
     request.dryRun ? "total" : "sent",
   );
-  const limited = typeof since === "number" ? reportSince(result, since) : result;
+  const applied = jobFields ? await readSince(standby, job.id).catch(() => since) : since;
+  const limited = typeof applied === "number" ? reportSince(result, applied) : result;
   return {
     ...reportUnrouted(reportMissingReceipts(standby, job, limited), unrouted),
     ...(lastHeardAt !== undefined && { lastHeardAt }),
     ...(notCovered.length > 0 && { notCovered }),
     ...(deadLetters.length > 0 && { deadLetters }),
   };
+}
+
+/** Returns the `since` of a shared job, which another caller may have started. */
+async function readSince({ stateStore }: AdminBroker, id: string): Promise<TimeLimit["since"]> {
+  const row = await jobRows(stateStore).read(id);
+  return row?.value.request.job === "promote" ? row.value.request.since : undefined;
 }
 
 /** The standby may be an old primary whose functions an interrupted `--end` has left disabled. */

@@ -22,13 +22,13 @@ test.for([10, 100, 150])("a promotion %d seconds into an end wins", async (secon
 });
 
 async function startFunction() {
-  const { aws, admin } = await startNetwork();
+  const { aws, admin, us } = await startNetwork();
   const brokers = Object.entries(regions).map(([broker, region]) => ({ broker, region }));
   const settings = { network: "shop", ...pair, brokers, isLocal: true };
   const env = { ...aws.environmentFor(regions.eu), SPANMQ_FAILOVER: JSON.stringify(settings) };
   const handler = createFailoverHandler(env, async () => true);
   const invoke = (event: object) => handler(event, { getRemainingTimeInMillis: () => 900_000 });
-  return { aws, admin, invoke };
+  return { aws, admin, us, invoke };
 }
 
 // For up to a minute after its return, the primary's table answers but shows no recent work.
@@ -50,6 +50,20 @@ test.for([1, 70])(
     expect((await admin.status()).standbys[1]?.promotion).toMatchObject(pair);
   },
 );
+
+test("the function has no warning about --since when it joins a command's job", async () => {
+  const { aws, admin, us, invoke } = await startFunction();
+  await us.send("orders", "without a receipt");
+  await sleep(3 * minuteMs);
+  aws.fail(regions.us, "error");
+  const command = admin.promote({ ...pair, all: true });
+  await sleep(5_000);
+
+  const [result] = await Promise.all([invoke({ action: "promote" }), command]);
+
+  expect(result).toMatchObject({ state: "promoted", recovered: 1 });
+  expect(JSON.stringify(result)).not.toContain("--since");
+});
 
 test("the function refuses a copied option, and names the keys that it ignores", async () => {
   const { admin, invoke } = await startFunction();
