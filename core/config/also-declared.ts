@@ -11,21 +11,32 @@ import type { BrokerId } from "../ids.ts";
 import { canAutoCreate } from "./auto-create.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 
+type Declarers = Omit<NonNullable<BrokerConfig["alsoDeclared"]>[number], "destinations">;
+
 /** Records which of a broker's declared destinations `others` declare too. */
 export function withAlsoDeclared(
   config: BrokerConfig,
   others: readonly BrokerConfig[],
 ): BrokerConfig {
   const keysByBroker = new Map(others.map((other) => [other.broker, new Set(listDeclared(other))]));
-  const sortedBrokers = [...keysByBroker.keys()].toSorted();
-  const listBrokers = (key: DestinationKey): BrokerId[] =>
-    sortedBrokers.filter((broker) => keysByBroker.get(broker)?.has(key));
-  const shared = listDeclared(config).filter((key) => listBrokers(key).length > 0);
+  function findDeclarers(key: DestinationKey): Declarers {
+    const declaring = others.filter(({ broker }) => keysByBroker.get(broker)?.has(key));
+    const restricted = declaring.filter((other) => !canAutoCreate(other, toDestination(key)));
+    return {
+      brokers: listIds(declaring),
+      ...(restricted.length > 0 && { nonCreatableAt: listIds(restricted) }),
+    };
+  }
   // One entry for each set of brokers keeps the configuration of a large network small.
-  const alsoDeclared = [...groupBy(shared, (key) => listBrokers(key).join()).values()].map(
-    (destinations) => ({ brokers: listBrokers(destinations[0] as DestinationKey), destinations }),
-  );
+  const groups = groupBy(listDeclared(config), (key) => JSON.stringify(findDeclarers(key)));
+  const alsoDeclared = [...groups.values()]
+    .map((destinations) => ({ ...findDeclarers(destinations[0] as DestinationKey), destinations }))
+    .filter(({ brokers }) => brokers.length > 0);
   return alsoDeclared.length > 0 ? { ...config, alsoDeclared } : config;
+}
+
+function listIds(configs: readonly BrokerConfig[]): BrokerId[] {
+  return configs.map(({ broker }) => broker).toSorted();
 }
 
 /** Returns the other brokers whose stacks have the destination, or will have it once deployed. */
@@ -36,15 +47,14 @@ export function findDeclaringBrokers(
   return alsoDeclared?.find(({ destinations }) => destinations.includes(key))?.brokers;
 }
 
-/**
- * Lists the destinations that `peer` declares too, and that cannot be created on first use, such as
- * FIFO topics. This broker's own `autoCreateDestinations` stands in for the peer's, which it lacks.
- */
-export function listNonCreatableAt(config: BrokerConfig, peer: BrokerId): DestinationKey[] {
-  return (config.alsoDeclared ?? [])
-    .filter(({ brokers }) => brokers.includes(peer))
-    .flatMap(({ destinations }) => destinations)
-    .filter((key) => !canAutoCreate(config, toDestination(key)));
+/** Lists the destinations that `peer` declares too, and cannot create on first use. */
+export function listNonCreatableAt(
+  { alsoDeclared = [] }: BrokerConfig,
+  peer: BrokerId,
+): DestinationKey[] {
+  return alsoDeclared
+    .filter(({ nonCreatableAt }) => nonCreatableAt?.includes(peer))
+    .flatMap(({ destinations }) => destinations);
 }
 
 /** Lists the keys of a broker's declared queues and topics. */

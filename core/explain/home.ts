@@ -92,7 +92,7 @@ export function describeMoveStage({ stage, from, to }: Pick<HomeMove, "stage" | 
     case "arriving":
       return {
         waitingFor: `broker ${from} to route the FIFO messages that came from ${to}`,
-        fix: `Check that ${from} can deliver to its FIFO destinations, and let their senders pause.`,
+        fix: `Check that ${from} has the latest deployment and can deliver to its FIFO destinations, and let their senders pause.`,
       };
     case "consuming":
       return {

@@ -37,9 +37,6 @@ export interface Hello {
   readonly plainQueues?: readonly string[] | undefined;
   /** For a standby: the names of the direct queues that it protects. It replies with `syncQueues`. */
   readonly directQueues?: readonly string[] | undefined;
-  /**
-   * The keys of the destinations that both brokers' stacks declare, as far as the sender knows. It
-   * omits those that it could create on first use.
-   */
-  readonly declared?: readonly string[] | undefined;
+  /** The keys of the sender's destinations that only the receiver's stack can create there. */
+  readonly nonCreatable?: readonly string[] | undefined;
 }

@@ -22,7 +22,7 @@ export const helloSchema = /* @__PURE__ */ onFirstUse(
       stoppedByCommand: z.literal(true).optional(),
       plainQueues: z.array(z.string()).optional(),
       directQueues: z.array(z.string()).optional(),
-      declared: z.array(z.string()).optional(),
+      nonCreatable: z.array(z.string()).optional(),
     }) satisfies z.ZodType<Hello>,
 );
 

@@ -72,12 +72,12 @@ test("a wildcard subscriber gets a new FIFO topic's first events in order", asyn
 
 test.for([
   ["a FIFO queue", "queue://news.a.fifo", {}],
-  ["a queue that no broker may create", "queue://news.a", noAutoCreate],
+  ["a queue that only the sender may create", "queue://news.a", noAutoCreate],
 ] as const)("the messages of %s wait behind a static wildcard", async ([, queue, broker]) => {
   const link = include("queue://news.>");
-  const { aws, listDeadLetters, sendTwo } = await start({ link, us: broker, eu: broker });
-  const declaring = { ...broker, queues: [queue.replace("queue://", "")] };
-  const [us, eu] = describePair({ link, us: declaring, eu: declaring });
+  const { aws, listDeadLetters, sendTwo } = await start({ link, eu: broker });
+  const queues = [queue.replace("queue://", "")];
+  const [us, eu] = describePair({ link, us: { queues }, eu: { ...broker, queues } });
 
   await aws.deployNetwork([us]);
   await sendTwo(queue);
@@ -91,22 +91,30 @@ test.for([
   expect(received.toSorted()).toEqual(["first", "second"]);
 });
 
-test("a new static include's messages wait at a broker that may not create the queue", async () => {
-  const { aws, listDeadLetters, sendTwo } = await start({ eu: noAutoCreate });
-  const queues = ["news.a"];
-  const link = include("queue://news.a");
-  const [us, eu] = describePair({ link, us: { queues }, eu: { ...noAutoCreate, queues } });
-
-  await aws.deployNetwork([us]);
-  await sendTwo("queue://news.a");
-  await sleep(5 * minuteMs);
-  await aws.deployNetwork([eu]);
+test("a promotion that moves a home does not wait for the standby's deployment", async () => {
+  const link = { standby: "sync" };
+  const homed = {
+    queues: ["homed.fifo"],
+    destinationPolicies: [{ destination: "queue://homed.fifo", home: "us" }],
+  };
+  const { aws, listDeadLetters, sendTwo } = await start({ link, us: homed, eu: homed });
+  const [admin, standby] = [await aws.connectAdmin(), await aws.connect("eu")];
   const received: string[] = [];
-  await (await aws.connect("eu")).consume("news.a", ({ text }) => void received.push(text));
+  await standby.subscribe("news.>", () => {});
+  await standby.consume("homed.fifo", ({ text }) => void received.push(text));
+  const next = { ...homed, ...fifoTopic };
+  const [us] = describePair({ link, us: next, eu: next });
+  await aws.deployNetwork([us]);
+  await sendTwo("topic://news.a.fifo");
   await sleep(3 * minuteMs);
 
-  expect(await listDeadLetters()).toEqual([]);
-  expect(received.toSorted()).toEqual(["first", "second"]);
+  aws.fail(regions.us, "error");
+  await admin.promote({ from: "us", to: "eu", all: true, timeoutMs: 4 * minuteMs });
+  await standby.send("homed.fifo", "new", { groupId: "group" });
+  await sleep(minuteMs);
+
+  expect(received).toEqual(["new"]);
+  expect(await listDeadLetters()).toEqual(["not-creatable", "not-creatable"]);
 });
 
 test("a message waits while its broker has stored only probes that are older", async () => {

@@ -34,13 +34,14 @@ test("stores nothing if no destination is declared twice", () => {
   expect(describeUs({ us: { queues: ["own"] } })).not.toHaveProperty("alsoDeclared");
 });
 
-test("a probe lists only the peer's destinations that nothing creates on first use", () => {
+test("a probe lists the destinations that its receiver declares and cannot create", () => {
   const config = describeUs({
-    us: { topics: ["a", "a.fifo", "b.fifo"] },
+    us: { topics: ["a", "a.fifo", "own.fifo"] },
     eu: { topics: ["a", "a.fifo"] },
-    ap: { topics: ["b.fifo"] },
+    ap: { topics: ["a"], autoCreateDestinations: [] },
   });
   expect(listNonCreatableAt(config, brokerId("eu"))).toEqual(["topic://a.fifo"]);
+  expect(listNonCreatableAt(config, brokerId("ap"))).toEqual(["topic://a"]);
 });
 
 test("demand that is passed on names the brokers only on each origin's shortest path", () => {

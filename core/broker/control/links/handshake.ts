@@ -85,7 +85,7 @@ export async function probeLink(
   const record = withReportedState(stored?.value, checked, connector, now);
   const plainQueues = await listPlainQueues(ports.stateStore, config, connector.to);
   const directQueues = listDirectQueuesCopiedTo(config, connector.to);
-  const declared = listNonCreatableAt(config, connector.to);
+  const nonCreatable = listNonCreatableAt(config, connector.to);
   const sendResult = await ports.probes.send({
     link,
     from: config.broker,
@@ -101,7 +101,7 @@ export async function probeLink(
     ...(record.commanded?.run === "stop" && !connector.removed && { stoppedByCommand: true }),
     ...(plainQueues.length > 0 && { plainQueues }),
     ...(directQueues.length > 0 && { directQueues }),
-    ...(declared.length > 0 && { declared }),
+    ...(nonCreatable.length > 0 && { nonCreatable }),
   });
   return {
     destinations: [

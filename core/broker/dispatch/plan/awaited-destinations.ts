@@ -1,11 +1,12 @@
 import { isDeclaredOrCreatable } from "../../../config/auto-create.ts";
-import { serializeSharedConfig } from "../../../config/broker-config.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
+import { groupBy } from "../../../group-by.ts";
 import type { Hello } from "../../../message/hello.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { Plan } from "../../../routing/plan.ts";
+import { findPromotionBetween, isRecovering } from "../../../standby/promotion/promotion.ts";
 import type { DispatchPorts } from "../../dispatch-ports.ts";
 import type { RoutableMessage } from "../../messages/types.ts";
 import { helloRows } from "../../state/rows.ts";
@@ -13,33 +14,45 @@ import { helloRows } from "../../state/rows.ts";
 /**
  * Plans a retry for peers' messages to destinations that this broker's next deployment may declare.
  * A peer can be ahead of that deployment, because a home, a static include and a wildcard consumer
- * all attract a new destination's messages at once.
+ * all attract a new destination's messages at once. A message without a plan becomes a dead letter.
  *
- * A message gets no plan here once a later probe shows that the peer expects no such deployment. It
- * then becomes a dead letter.
+ * No message waits while this broker recovers its sender's messages. That recovery holds back every
+ * FIFO queue until the link's inbound queue is empty.
  *
  * @param messages The messages whose destinations have no view.
  */
 export async function planAwaitedDestinations(
-  { stateStore, identity }: DispatchPorts,
+  { stateStore }: DispatchPorts,
   messages: readonly RoutableMessage[],
-  { config }: BrokerRecord,
+  broker: BrokerRecord,
+  now: number,
 ): Promise<ReadonlyMap<Message, Plan>> {
-  function mayBeAhead(hello: Hello | undefined, { destination }: Message, sentAt: number): boolean {
-    if (!hello || hello.counter <= sentAt + viewPropagationMs) return true;
-    if (hello.declared?.includes(toDestinationKey(destination))) return true;
-    return hello.digest !== identity.hash(serializeSharedConfig(config));
-  }
-
+  const { config } = broker;
+  const why = `broker ${config.broker} does not declare it yet: deploy all brokers from one file`;
+  const unknown = messages.filter(
+    ({ message }) => !isDeclaredOrCreatable(config, message.destination),
+  );
   const plans = new Map<Message, Plan>();
-  for (const { message, inboundLink, sentAt } of messages) {
-    const { destination } = message;
-    if (!inboundLink || sentAt === undefined || isDeclaredOrCreatable(config, destination))
-      continue;
-    const hello = (await helloRows(stateStore).read(inboundLink))?.value.hello;
-    if (!mayBeAhead(hello, message, sentAt)) continue;
-    const why = `broker ${config.broker} does not declare it yet: deploy all brokers from one file`;
-    plans.set(message, { action: "retry", reason: "not-declared", destination, why });
+  for (const [link, arrivals] of groupBy(unknown, ({ inboundLink }) => inboundLink)) {
+    const connector = config.connectors.find((each) => each.link === link);
+    if (!connector) continue;
+    const promotion = findPromotionBetween(broker, connector.from, connector.to);
+    if (promotion && isRecovering(promotion, now)) continue;
+    const hello = (await helloRows(stateStore).read(connector.link))?.value.hello;
+    for (const { message } of arrivals.filter((arrival) => mayBeDeclaredSoon(arrival, hello))) {
+      const { destination } = message;
+      plans.set(message, { action: "retry", reason: "not-declared", destination, why });
+    }
   }
   return plans;
+}
+
+/** Only a probe that is later than the message can show that its sender expects no deployment. */
+function mayBeDeclaredSoon(
+  { message, sentAt }: RoutableMessage,
+  hello: Hello | undefined,
+): boolean {
+  if (sentAt === undefined) return false;
+  if (!hello || hello.counter <= sentAt + viewPropagationMs) return true;
+  return hello.nonCreatable?.includes(toDestinationKey(message.destination)) ?? false;
 }

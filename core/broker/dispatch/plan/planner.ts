@@ -140,7 +140,7 @@ async function loadContext(
     openBreakers: broker,
     views,
     temporaryPlans,
-    awaitingPlans: await planAwaitedDestinations(ports, withoutViews, broker),
+    awaitingPlans: await planAwaitedDestinations(ports, withoutViews, broker, now),
     deferredExpiries: await findDeferredExpiries(ports.stateStore, messages, broker, now),
     getPolicy,
     getCapacity: await loadCapacity(ports.depthEstimates, standardViews, (view) =>
