@@ -108,6 +108,20 @@ const cases: [string, string[], (history: History) => unknown][] = [
   ["an error in status", ["normal"], (h) => h.errors.push("Link us -> eu is down.")],
 ];
 
+test.for([
+  ["permits a repeat of the 30 seconds before it", 70, 400, false],
+  ["permits no earlier repeat", 60, 400, true],
+  ["permits no repeat once its failed batch has returned", 70, 270, true],
+] as const)("a standby's outage %s", ([, ranAt, to, isBroken]) => {
+  const history = createFailover();
+  history.faults.push({ kind: "outage", broker: "eu", mode: "error", from: 95, to });
+  add(history, [
+    ["us", ranAt],
+    ["eu", 460, "promoted"],
+  ]);
+  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+});
+
 test.for(cases)("%s breaks the rules %j", ([, rules, change]) => {
   const history = createFailover();
   change(history);

@@ -50,6 +50,16 @@ export const regressions: Record<string, Story> = {
     ],
     decisions: ["us promoted", "us ended"],
   },
+  "a standby that fails briefly before it decides repeats only what its failed batch confirms": {
+    seed: 838_550,
+    consumers: "relay",
+    promoteAfter: 60,
+    endAfter: "never",
+    events: [
+      { ...fail("us", 281, "dynamodb", "error"), at: 109 },
+      { ...fail("eu", 59, undefined, "error"), at: 409 },
+    ],
+  },
   "a promotion during an end wins": {
     hasScheduledMessages: false,
     events: [

@@ -23,9 +23,14 @@ interface Repeat {
 
 /** Covers the calls before or after a handler. */
 const callSeconds = 10;
+/** A receipt takes up to this long to reach the standby function. */
+const receiptDelaySeconds = 30;
+/** SQS hides a journal queue's failed batch for 150 seconds, and Lambda then fills a new one. */
+const hiddenBatchSeconds = 170;
 const causes = [
   wasRedelivered,
   lackedReceipt,
+  hadHiddenReceipt,
   ranAtOldPrimary,
   wasPromotedBeforeMoving,
   ranWhileBothWerePromoted,
@@ -67,6 +72,20 @@ function lackedReceipt({ history, earlier, later }: Repeat): boolean {
       earlier.endsAt,
       earlier.endsAt + callSeconds,
     )
+  );
+}
+
+/** "More repeat if the standby has just had an outage", which failed the batch with the receipt. */
+function hadHiddenReceipt({ history, earlier: { broker, endsAt }, later }: Repeat): boolean {
+  if (!later.recovery || later.broker === broker) return false;
+  const hidden = listOutages(history, later.broker)
+    .filter((outage) => overlaps([outage], endsAt, endsAt + receiptDelaySeconds))
+    .map(({ from, to }) => ({ from, to: to + hiddenBatchSeconds }));
+  return history.decisions.some(
+    (decision) =>
+      decision.broker === later.broker &&
+      decision.kind === "promoted" &&
+      overlaps(hidden, decision.at),
   );
 }
 
