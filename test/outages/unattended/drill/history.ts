@@ -122,13 +122,23 @@ export function listCommands(
   return commands.filter((command) => command.broker === broker && command.kind === kind);
 }
 
-/** Lists when the automatic mode is off. A command that failed has changed nothing. */
-export function listSuspensions(history: History, broker: Broker): Span[] {
-  const listDone = (kind: Command["kind"]) =>
-    listCommands(history, broker, kind).filter(({ outcome }) => outcome === "done");
-  return listDone("suspend").map(({ to: from }) => ({
+/**
+ * Lists when the automatic mode is certainly or possibly off. The two differ after a failed
+ * command, because "an invocation that fails may still have taken effect".
+ */
+export function listSuspensions(
+  history: History,
+  broker: Broker,
+  certainty: "certain" | "possible",
+): Span[] {
+  const list = (kind: Command["kind"], includesFailed: boolean) =>
+    listCommands(history, broker, kind).filter(
+      ({ outcome }) => includesFailed || outcome === "done",
+    );
+  const resumes = list("resume", certainty === "certain");
+  return list("suspend", certainty === "possible").map(({ to: from }) => ({
     from,
-    to: listDone("resume").find(({ to }) => to >= from)?.to ?? Infinity,
+    to: resumes.find(({ to }) => to >= from)?.to ?? Infinity,
   }));
 }
 

@@ -92,7 +92,7 @@ function finishByHand(world: World): void {
   const mayNeedEnd =
     deployment.endAfter === "never" || commands.some(({ kind }) => kind === "promote");
   for (const broker of brokers) {
-    if (overlaps(listSuspensions(history, broker), now()))
+    if (overlaps(listSuspensions(history, broker, "possible"), now()))
       void runCommand(world, { kind: "resume", broker });
     if (mayNeedEnd && overlaps(states.promoted[broker], now()))
       void runCommand(world, { kind: "end", broker });

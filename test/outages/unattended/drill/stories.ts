@@ -60,6 +60,20 @@ export const regressions: Record<string, Story> = {
       { ...fail("eu", 59, undefined, "error"), at: 409 },
     ],
   },
+  "a resume can take effect although its invocation is killed": {
+    seed: 835_269,
+    consumers: "relay",
+    hasScheduledMessages: false,
+    promoteAfter: 180,
+    endAfter: 300,
+    events: [
+      { ...fail("us", 353, undefined, "network"), at: 99 },
+      { after: "us demoted", at: 72, kind: "suspend", broker: "us" },
+      { after: "us demoted", at: 433, kind: "resume", broker: "us" },
+      { ...fail("eu", 557, "lambda", "network"), after: "eu ending", at: 33 },
+      { after: "eu ending", at: 34, kind: "kill", broker: "us", seconds: 91 },
+    ],
+  },
   "a promotion during an end wins": {
     hasScheduledMessages: false,
     events: [

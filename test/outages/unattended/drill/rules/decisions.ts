@@ -5,7 +5,6 @@ import {
   type Decision,
   describeMessage,
   type History,
-  type IssuedCommand,
   listAccepted,
   listCommands,
   listFaults,
@@ -32,7 +31,7 @@ export function checkTimeBound(history: History): string[] {
     const obstacles = [
       ...listFaults(history, standby, "outage", "isolation", "stall"),
       ...listFunctionFaults(history, standby),
-      ...listSuspensions(history, standby),
+      ...listSuspensions(history, standby, "possible"),
       ...listCommands(history, standby, "end"),
     ];
     return subtract(listOutages(history, peers[standby]), obstacles)
@@ -68,7 +67,7 @@ function listPromotionCauses(history: History, standby: Broker): Span[] {
   const unwatched = [
     ...shift(listFaults(history, standby, "isolation"), 60, 0),
     ...shift(listOutages(history, standby), detectionSeconds, 0),
-    ...listSuspensions(history, standby),
+    ...listSuspensions(history, standby, "certain"),
   ];
   // A primary needs some time after its repair to send a probe.
   const silences = shift(listSilences(history, standby), 45, 120);
@@ -93,10 +92,7 @@ function mayEnd(history: History, { broker, at }: Decision): boolean {
     ({ outcome, to }) => outcome === "done" && promotedAt <= to && to <= at,
   );
   const ends = listCommands(history, broker, "end").filter(({ from }) => from <= at);
-  // "To replace an end that the `spanmq` command is running, promote with that command too."
-  const outlastsPromote = ({ via, to }: IssuedCommand) =>
-    via === "cli" && !promote?.via && to >= at - 1;
-  if (promote) return ends.some((end) => end.from >= promote.from || outlastsPromote(end));
+  if (promote) return ends.some((end) => end.from >= promote.from);
   if (ends.length > 0) return true;
   const { endAfter } = history.deployment;
   if (endAfter === "never") return false;
