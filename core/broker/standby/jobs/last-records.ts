@@ -45,16 +45,15 @@ export function withoutLastFifoCopies(
 /**
  * Sends the FIFO copies that were on their way at the decision, because new messages would overtake
  * them. They arrive while the job waits for dispatch. Returns false if some are due but unsent.
+ *
+ * It also sends them if the primary has confirmed the promotion, because the primary's dispatch can
+ * be minutes behind its control. The audit drops the copies of messages that the primary has moved.
  */
-export async function sendLastFifoCopies(
-  job: PromoteJob,
-  { epoch, acknowledgedAt }: Promotion,
-): Promise<boolean> {
+export async function sendLastFifoCopies(job: PromoteJob, { epoch }: Promotion): Promise<boolean> {
   const { context, request } = job;
   const { appliedAt = epoch } = job.state;
   const isDue = context.clock() >= appliedAt + getLastRecordDelayMs(context);
-  // A primary that has confirmed the promotion moves these messages itself.
-  if (!isDue || job.state.hasSentLastFifo || acknowledgedAt !== undefined) return true;
+  if (!isDue || job.state.hasSentLastFifo) return true;
   const result = await withLease(context, `replay|${request.from}`, async (keep) => {
     if (!(await foldForJob(job))) return false;
     const limits = { ...request, until: appliedAt + stopMs, foldedBy: context.clock() };

@@ -98,6 +98,18 @@ export const regressions: Record<string, Story> = {
       { at: 733, kind: "partition", seconds: 496 },
     ],
   },
+  "a FIFO message that is hidden at a confirmed primary keeps its place in a reversal": {
+    seed: 235_357,
+    consumers: "relay",
+    hasScheduledMessages: false,
+    promoteAfter: 180,
+    endAfter: "never",
+    events: [
+      { ...fail("us", 339, "lambda-invocations"), at: 95 },
+      { at: 492, kind: "promote", broker: "us" },
+    ],
+    decisions: ["eu promoted", "us promoted", "us ended"],
+  },
   "a promoted standby whose SQS fails gives up the producers": {
     hasScheduledMessages: false,
     events: [

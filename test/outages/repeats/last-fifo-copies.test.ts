@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { sleep } from "../../support/virtual-aws/running-clock.ts";
+import { createBodies, defineNetwork, pair, regions, startWorld } from "./world.ts";
+
+test.for(["its functions", "its region"])(
+  "FIFO messages from just before the decision keep their order if the home has lost %s",
+  async (loss) => {
+    const { aws, admin, eu, stop, handle, handled } = await startWorld(
+      defineNetwork([], { hasHome: true }),
+    );
+    const steps = createBodies("step", 30);
+    await eu.consume("steps.fifo", handle);
+    if (loss === "its region") aws.fail(regions.us, "error");
+    else stop("us");
+
+    const promoting = admin.promote(pair);
+    for (const text of steps) {
+      await eu.send("steps.fifo", text, { groupId: "all" });
+      await sleep(5_000);
+    }
+    await promoting;
+    await sleep(180_000);
+
+    aws.restore(regions.us);
+    expect(handled).toEqual(steps);
+  },
+);
+
+test.for([
+  { role: "control", queue: /eu-sys-control/, fromMs: 55_000, untilMs: 125_000 },
+  { role: "dispatch", queue: /eu-in-.*\.fifo$/, fromMs: 115_000, untilMs: 230_000 },
+])(
+  "the last FIFO copies keep their order if the standby's $role is late",
+  async ({ queue, fromMs, untilMs }) => {
+    const network = defineNetwork([], { hasHome: true });
+    const world = await startWorld(network, { depthLag: { depthLagMs: 60_000 } });
+    const { aws, admin, eu, stop, handle, handled } = world;
+    const steps = createBodies("step", 30);
+    await eu.consume("steps.fifo", handle);
+    stop("us");
+    const startedAt = Date.now();
+    let isDelayed = false;
+    aws.interfere(({ operation, input }) => {
+      const elapsedMs = Date.now() - startedAt;
+      if (operation !== "PollQueue" || elapsedMs < fromMs || elapsedMs > untilMs) return undefined;
+      if (!queue.test(input.queueArn)) return undefined;
+      isDelayed = true;
+      return new Error("Lambda is slow");
+    });
+
+    const promoting = admin.promote(pair);
+    for (const text of steps) {
+      await eu.send("steps.fifo", text, { groupId: "all" });
+      await sleep(5_000);
+    }
+    await promoting;
+    await sleep(180_000);
+
+    expect(isDelayed).toBe(true);
+    expect(handled).toEqual(steps);
+  },
+);
+
+test("FIFO copies keep their order if they reach the journal out of order at the decision", async () => {
+  const { aws, admin, eu, stop, handle, handled } = await startWorld(
+    defineNetwork([], { hasHome: true }),
+  );
+  const steps = createBodies("step", 30);
+  await eu.consume("steps.fifo", handle);
+  stop("us");
+  // Each of Lambda's pollers fills its own batch, so a record can pass an earlier one.
+  let delaySeconds = 0;
+  aws.interfere(({ operation, input }) => {
+    if (operation === "SendMessageBatch" && input.QueueUrl.includes("journal"))
+      for (const entry of input.Entries) entry.DelaySeconds = delaySeconds;
+    return undefined;
+  });
+
+  const promoting = admin.promote(pair);
+  await sleep(45_000);
+  for (const [index, text] of steps.entries()) {
+    delaySeconds = index % 2 === 0 ? 9 : 0;
+    await eu.send("steps.fifo", text, { groupId: "all" });
+    await sleep(2_000);
+  }
+  const { destinations } = await promoting;
+  await sleep(180_000);
+
+  expect(destinations).toMatchObject([{ destination: "queue://steps.fifo", skipped: 0 }]);
+  expect(handled).toEqual(steps);
+});
+
+// The job sends the last copies 35 seconds after its decision, so the home moves the same messages
+// before it, with it or after it.
+test.for(
+  (["eu", "us"] as const).flatMap((sender) =>
+    [10, 35, 200].map((seconds) => ({ sender, seconds })),
+  ),
+)(
+  "FIFO messages from $sender keep their order if the home confirms, and routes $seconds s later",
+  async ({ sender, seconds }) => {
+    const world = await startWorld(defineNetwork([], { hasHome: true }));
+    const { admin, eu, stop, resume, handle, handled } = world;
+    const steps = createBodies("step", 30);
+    await eu.consume("steps.fifo", handle);
+    stop("us", ["dispatch"]);
+
+    let resuming: Promise<void> | undefined;
+    const promoting = admin.promote({
+      ...pair,
+      onProgress({ waitingFor }) {
+        if (waitingFor?.endsWith("to send the messages"))
+          resuming ??= sleep(1_000 * seconds).then(resume);
+      },
+    });
+    for (const text of steps) {
+      await world[sender].send("steps.fifo", text, { groupId: "all" });
+      await sleep(5_000);
+    }
+    await promoting;
+    await sleep(400_000);
+
+    expect(resuming).toBeDefined();
+    expect(handled).toEqual(steps);
+  },
+);
