@@ -51,9 +51,9 @@ export function withoutLastFifoCopies(
  */
 export async function sendLastFifoCopies(job: PromoteJob, { epoch }: Promotion): Promise<boolean> {
   const { context, request } = job;
-  const { appliedAt = epoch } = job.state;
+  const { appliedAt = epoch, hasSentLastFifo, isStopped } = job.state;
   const isDue = context.clock() >= appliedAt + getLastRecordDelayMs(context);
-  if (!isDue || job.state.hasSentLastFifo) return true;
+  if (!isDue || hasSentLastFifo || isStopped) return true;
   const result = await withLease(context, `replay|${request.from}`, async (keep) => {
     if (!(await foldForJob(job))) return false;
     const limits = { ...request, until: appliedAt + stopMs, foldedBy: context.clock() };
