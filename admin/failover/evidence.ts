@@ -76,6 +76,10 @@ export async function observe(
     promotion?.from === from
       ? jobs.find(({ state }) => state?.epoch === promotion.epoch)
       : undefined;
+  // A job that an end has cancelled or stopped recovers nothing more, so no request may join it.
+  const runningJob = jobs
+    .filter(isRunning)
+    .find(({ state }) => !state?.isCancelled && !state?.isStopped);
   return {
     evidence: {
       ...remote,
@@ -84,7 +88,7 @@ export async function observe(
       promotion,
       currentJob: currentJob?.request.id,
       endedAt: latest?.isEnded ? (latest.acknowledgedAt ?? latest.epoch) : undefined,
-      runningJob: jobs.find(isRunning)?.request.id,
+      runningJob: runningJob?.request.id,
       lastJobAt: Math.max(0, ...jobs.map(({ startedAt }) => startedAt)),
     },
     receiptSenders: primary && (describeConsumers(primary.config.consumers).receiptSenders ?? []),

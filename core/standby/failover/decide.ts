@@ -21,7 +21,7 @@ export interface FailoverEvidence extends HealthEvidence {
   readonly currentJob?: string | undefined;
   /** When the latest promotion ended, if none is in effect. */
   readonly endedAt?: number | undefined;
-  /** The id of an unfinished promotion job at the standby. */
+  /** The id of an unfinished promotion job at the standby that no end has cancelled or stopped. */
   readonly runningJob?: string | undefined;
   /** When the latest promotion job started, whatever became of it, or 0. */
   readonly lastJobAt: number;

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { createFailoverHandler } from "../../../admin/failover/handler.ts";
+import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { regions } from "../network.ts";
 import { minuteMs, pair, startNetwork } from "./network.ts";
@@ -50,6 +51,43 @@ test.for([1, 70])(
     expect((await admin.status()).standbys[1]?.promotion).toMatchObject(pair);
   },
 );
+
+test("the function starts a new job if a command's end has stopped the running one", async () => {
+  const { admin, invoke } = await startFunction();
+  const command = admin.promote(pair);
+  await sleep(80_000);
+  const ending = admin.endPromotion(pair).catch((error: Error) => error.message);
+  await sleep(5_000);
+
+  const result = await invoke({ action: "promote" });
+
+  expect((await command).warning).toContain("stopped the replay");
+  expect(await ending).toContain("a later decision between us and eu replaced this one");
+  expect(result).toMatchObject({ state: "promoted" });
+  expect(JSON.stringify(result)).not.toContain("stopped the replay");
+});
+
+test("the function starts a new job if a command's end has cancelled the running one", async () => {
+  const { aws, admin, invoke } = await startFunction();
+  aws.fail(regions.us, "error");
+  const command = admin.promote(pair).catch((error: Error) => error.message);
+  await sleep(50_000);
+  aws.throttledFunctions.add(toFunctionArn("spanmq-shop-eu-control", regions.eu));
+  await sleep(25_000);
+  const ending = admin.endPromotion(pair).catch(() => {});
+  await sleep(5_000);
+
+  const promoting = invoke({ action: "promote" });
+  await sleep(5_000);
+  aws.throttledFunctions.clear();
+
+  expect(await promoting).toMatchObject({ state: "promoted" });
+  expect(await command).toContain("cancelled");
+  await ending;
+  aws.restore(regions.us);
+  await sleep(2 * minuteMs);
+  expect((await admin.status()).standbys[1]?.promotion).toMatchObject(pair);
+});
 
 test("the function has no warning about --since when it joins a command's job", async () => {
   const { aws, admin, us, invoke } = await startFunction();
