@@ -91,6 +91,26 @@ test.for([
   expect(received.toSorted()).toEqual(["first", "second"]);
 });
 
+test("a large body waits with its message", async () => {
+  const large = { largeMessages: true };
+  const { aws, listDeadLetters } = await start({ us: large, eu: large });
+  const lengths: number[] = [];
+  await (await aws.connect("eu")).subscribe("news.>", ({ text }) => void lengths.push(text.length));
+  const next = { ...large, ...fifoTopic };
+  const [us, eu] = describePair({ us: next, eu: next });
+
+  await aws.deployNetwork([us]);
+  const publisher = await aws.connect("us");
+  await publisher.publish("news.a.fifo", "x".repeat(2_000_000), { groupId: "group" });
+  await sleep(5 * minuteMs);
+  expect(lengths).toEqual([]);
+  await aws.deployNetwork([eu]);
+  await sleep(3 * minuteMs);
+
+  expect(await listDeadLetters()).toEqual([]);
+  expect(lengths).toEqual([2_000_000]);
+});
+
 test("a promotion that moves a home does not wait for the standby's deployment", async () => {
   const link = { standby: "sync" };
   const homed = {
@@ -100,10 +120,11 @@ test("a promotion that moves a home does not wait for the standby's deployment",
   const { aws, listDeadLetters, sendTwo } = await start({ link, us: homed, eu: homed });
   const [admin, standby] = [await aws.connectAdmin(), await aws.connect("eu")];
   const received: string[] = [];
-  await standby.subscribe("news.>", () => {});
+  const events: string[] = [];
+  await standby.subscribe("news.>", ({ text }) => void events.push(text));
   await standby.consume("homed.fifo", ({ text }) => void received.push(text));
   const next = { ...homed, ...fifoTopic };
-  const [us] = describePair({ link, us: next, eu: next });
+  const [us, eu] = describePair({ link, us: next, eu: next });
   await aws.deployNetwork([us]);
   await sendTwo("topic://news.a.fifo");
   await sleep(3 * minuteMs);
@@ -115,6 +136,11 @@ test("a promotion that moves a home does not wait for the standby's deployment",
 
   expect(received).toEqual(["new"]);
   expect(await listDeadLetters()).toEqual(["not-creatable", "not-creatable"]);
+
+  await aws.deployNetwork([eu]);
+  await admin.redrive({ broker: "eu" });
+  await sleep(minuteMs);
+  expect(events.toSorted()).toEqual(["first", "second"]);
 });
 
 test("a message waits while its broker has stored only probes that are older", async () => {
