@@ -1,4 +1,5 @@
 import { setTimeout as wait } from "node:timers/promises";
+import pLimit from "p-limit";
 import { toBatches } from "../../core/batches.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { Outages } from "../drills/outages.ts";
@@ -76,12 +77,15 @@ export function startEventSource(
     const earlierCount = outageCount;
     return () => wasDown || outageCount > earlierCount;
   };
+  // With a batching window, one worker at a time fills a batch. Two open batches would share the
+  // messages, and both would wait for their whole window although there are enough for a full one.
+  const limitOpenBatches = pLimit(source.windowSeconds > 0 ? 1 : source.concurrency);
   const handleBatch = async (): Promise<void> => {
     const messages: PolledMessage[] = [];
     // An outage can end before the function that it interrupted has returned.
     let wasInterrupted = watchForOutage();
     try {
-      await fillBatch(messages, source, queue, stopping.signal);
+      await limitOpenBatches(() => fillBatch(messages, source, queue, stopping.signal, isStopped));
       // An outage that ended during a successful poll did not affect these messages.
       wasInterrupted = watchForOutage();
       const batches = splitBySize(messages, source.queueArn);
@@ -179,18 +183,21 @@ async function callInBatches(
 }
 
 /**
- * Waits for a first message, then receives until the batch is full or the batching window ends.
- * Long polls last whole seconds, so the window can overrun by up to a second.
+ * Waits for a first message, then receives until the batch is full, the batching window ends or the
+ * mapping stops. Long polls last whole seconds, so the window can overrun by up to a second.
  */
 async function fillBatch(
   messages: PolledMessage[],
   source: EventSource,
   queue: PolledQueue,
   signal: AbortSignal,
+  isStopped: () => boolean,
 ): Promise<void> {
+  if (isStopped()) return;
   messages.push(...(await queue.receive(source.batchSize, maxLongPollSeconds, signal)));
   const windowEnd = Date.now() + 1_000 * source.windowSeconds;
-  while (messages.length > 0 && messages.length < source.batchSize && Date.now() < windowEnd) {
+  const isWindowOpen = (): boolean => Date.now() < windowEnd && !isStopped();
+  while (messages.length > 0 && messages.length < source.batchSize && isWindowOpen()) {
     const secondsLeft = Math.ceil((windowEnd - Date.now()) / 1_000);
     const freeSlots = source.batchSize - messages.length;
     messages.push(

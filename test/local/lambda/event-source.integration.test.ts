@@ -64,6 +64,17 @@ async function countMessages(name = queue) {
   );
 }
 
+/** Sends one message, and waits until a poller has taken it. */
+async function sendUntilReceived(body: string) {
+  await send(body);
+  await eventually(async () => {
+    const { Attributes } = await sqs.send(
+      new GetQueueAttributesCommand({ QueueUrl: queueUrl(queue), AttributeNames: ["All"] }),
+    );
+    return Attributes?.ApproximateNumberOfMessages;
+  }).toBe("0");
+}
+
 function bodies(event: SQSEvent) {
   return event.Records.map(({ body }) => body).sort();
 }
@@ -85,7 +96,7 @@ async function release(events: readonly SQSEvent[], body: string, receiveCount: 
 /** Polls the test's queue until `during` resolves, and returns the events that the handler saw. */
 async function whileRunning(
   handler: (event: SQSEvent) => unknown,
-  during: (events: readonly SQSEvent[]) => Promise<void>,
+  during: (events: readonly SQSEvent[], running: RunningEventSource) => Promise<void>,
   settings: Partial<EventSource> = {},
   outages = new Outages(),
 ): Promise<readonly SQSEvent[]> {
@@ -110,7 +121,7 @@ async function whileRunning(
     outages,
   });
   try {
-    await during(events);
+    await during(events, running);
   } finally {
     await running.stop();
   }
@@ -294,6 +305,53 @@ describe("an event source", () => {
       { batchSize: 20, windowSeconds: 1, concurrency: 1 },
     );
     expect(events.map(({ Records }) => Records.length)).toEqual([20]);
+  });
+
+  test("fills one batch at a time, so that a full batch does not wait for its window", async () => {
+    await createQueue(queue, { VisibilityTimeout: "600" });
+    const events = await whileRunning(
+      () => undefined,
+      async (events) => {
+        for (const body of "abcd") await sendUntilReceived(body);
+        await eventually(() => events).toHaveLength(1);
+      },
+      { batchSize: 4, windowSeconds: 300 },
+    );
+    expect(events.map(bodies)).toEqual([["a", "b", "c", "d"]]);
+  });
+
+  test("fills the next batch while the function handles a full one", async () => {
+    await createQueue(queue, { VisibilityTimeout: "600" });
+    await send("a", "b", "c", "d");
+    const release = Promise.withResolvers<void>();
+    await whileRunning(
+      () => release.promise,
+      (events) =>
+        eventually(() => events)
+          .toHaveLength(2)
+          .finally(release.resolve),
+      { batchSize: 2, windowSeconds: 300 },
+    );
+    expect(await countMessages()).toBe(0);
+  });
+
+  test("ends its batching window when it is disabled, and starts no other batch", async () => {
+    await createQueue(queue, { VisibilityTimeout: "600" });
+    const events = await whileRunning(
+      () => undefined,
+      async (events, running) => {
+        await sendUntilReceived("a");
+        running.disable();
+        // This message ends the current poll, unless the poller has seen the change first.
+        await send("b");
+        await eventually(() => events).toHaveLength(1);
+        await send("c", "d", "e", "f");
+        const poll = new ReceiveMessageCommand({ QueueUrl: queueUrl(queue) });
+        expect((await sqs.send(poll)).Messages).toHaveLength(1);
+      },
+      { batchSize: 4, windowSeconds: 300 },
+    );
+    expect(events).toHaveLength(1);
   });
 
   test("respects the concurrency limit", async () => {
