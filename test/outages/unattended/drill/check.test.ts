@@ -122,6 +122,20 @@ test.for([
   expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
 });
 
+test.for([
+  ["can lose its place in a partition if it has no copy", "unprotected", 900, "eu", false],
+  ["keeps its place if it has a copy", "protected", 900, "eu", true],
+  ["keeps its place after the partition", "unprotected", 1_100, "eu", true],
+  ["keeps its place among the runs of that region", "unprotected", 900, "us", true],
+] as const)("a FIFO message at an old primary %s", (row) => {
+  const [, outcome, ranAt, overtakenIn, isBroken] = row;
+  const history = createFailover();
+  history.faults.splice(0, 1, { kind: "partition", from: 100, to: 1_000 });
+  add(history, [["us", ranAt]], { groupId: "a", outcome });
+  add(history, [[overtakenIn, 460, "promoted"]], { groupId: "a" });
+  expect(checkHistory(history).some(({ rule }) => rule === "order")).toBe(isBroken);
+});
+
 test.for(cases)("%s breaks the rules %j", ([, rules, change]) => {
   const history = createFailover();
   change(history);

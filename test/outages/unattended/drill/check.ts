@@ -6,7 +6,8 @@ import {
   checkReturnToNormal,
   checkTimeBound,
 } from "./rules/decisions.ts";
-import { checkDeadLetters, checkDelay, checkLoss, checkOrder } from "./rules/delivery.ts";
+import { checkDeadLetters, checkDelay, checkLoss } from "./rules/delivery.ts";
+import { checkOrder } from "./rules/order.ts";
 import { checkRepeats } from "./rules/repeats.ts";
 
 export interface Violation {

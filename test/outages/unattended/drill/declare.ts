@@ -5,7 +5,7 @@ import { checkHistory } from "./check.ts";
 import { generatePlan } from "./generate.ts";
 import { describeTimeline, type History } from "./history.ts";
 import type { Plan } from "./plan.ts";
-import { listOvertaken } from "./rules/delivery.ts";
+import { listOvertaken } from "./rules/order.ts";
 import { runPlan } from "./run.ts";
 import { shrinkPlan } from "./shrink.ts";
 import type { Story } from "./stories.ts";

@@ -110,6 +110,16 @@ export const regressions: Record<string, Story> = {
     ],
     decisions: ["eu promoted", "us promoted", "us ended"],
   },
+  "in a partition, a FIFO group skips only its messages without a copy": {
+    seed: 570_632,
+    consumers: "relay",
+    events: [
+      { ...fail("us", 394), at: 99 },
+      { ...fail("eu", 414, "dynamodb", "error"), at: 348 },
+      { at: 583, kind: "partition", seconds: 622 },
+    ],
+    decisions: ["us promoted", ...oneCycle],
+  },
   "a promoted standby whose SQS fails gives up the producers": {
     hasScheduledMessages: false,
     events: [

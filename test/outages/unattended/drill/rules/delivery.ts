@@ -1,10 +1,4 @@
-import {
-  describeMessage,
-  type History,
-  listAccepted,
-  listSuccesses,
-  type Message,
-} from "../history.ts";
+import { describeMessage, type History, listAccepted, listSuccesses } from "../history.ts";
 import { listGaps, type Span } from "../spans.ts";
 
 /** The recovery after a repair: two minutes, and the consumers' visibility timeout. */
@@ -46,26 +40,4 @@ export function checkDelay(history: History): string[] {
       return arrivedAt < dueAt - 0.01 || Math.max(...waits) > recoverySeconds + stepSeconds;
     })
     .map(describeMessage);
-}
-
-/**
- * guarantees.md, "Order": the messages that a producer sends to one group through one broker are
- * first delivered in that order, except those that are `late`.
- */
-export function checkOrder(history: History): string[] {
-  return listOvertaken(history, ({ groupId, broker }) => `${groupId} ${broker}`);
-}
-
-/** Describes each FIFO message that first ran after a later message with the same key. */
-export function listOvertaken(history: History, toKey: (message: Message) => unknown): string[] {
-  const ordered = listAccepted(history).filter(
-    ({ groupId, runs: [first] }) => groupId && first && first.recovery !== "late",
-  );
-  const getPosition = ({ runs }: Message) => runs[0]?.position as number;
-  return [...Map.groupBy(ordered, toKey).values()].flatMap((group) =>
-    group.flatMap((message, index) => {
-      const later = group.slice(index + 1).find((each) => getPosition(each) < getPosition(message));
-      return later ? `${describeMessage(message)}, behind ${describeMessage(later)}` : [];
-    }),
-  );
 }

@@ -31,9 +31,7 @@ const causes = [
   wasRedelivered,
   lackedReceipt,
   hadHiddenReceipt,
-  ranAtOldPrimary,
-  wasPromotedBeforeMoving,
-  ranWhileBothWerePromoted,
+  mayRunAtOldPrimary,
   wasScheduledAcrossBothDirections,
 ];
 
@@ -86,6 +84,13 @@ function hadHiddenReceipt({ history, earlier: { broker, endsAt }, later }: Repea
       decision.broker === later.broker &&
       decision.kind === "promoted" &&
       overlaps(hidden, decision.at),
+  );
+}
+
+/** guarantees.md, "A returning primary": the cases in which nothing stops the later run. */
+export function mayRunAtOldPrimary(repeat: Repeat): boolean {
+  return (
+    ranAtOldPrimary(repeat) || wasPromotedBeforeMoving(repeat) || ranWhileBothWerePromoted(repeat)
   );
 }
 

@@ -1,0 +1,52 @@
+import { describeMessage, type History, listAccepted, type Message, type Run } from "../history.ts";
+import { mayRunAtOldPrimary } from "./repeats.ts";
+
+/**
+ * guarantees.md, "Order": the messages that a producer sends to one group through one broker are
+ * first delivered in that order, except those that are `late` or that a standby has skipped.
+ */
+export function checkOrder(history: History): string[] {
+  return listOvertaken(
+    history,
+    ({ groupId, broker }) => `${groupId} ${broker}`,
+    (message, later) => wasSkippedByStandby(history, message, later),
+  );
+}
+
+/** Describes each FIFO message that first ran after a later message with the same key. */
+export function listOvertaken(
+  history: History,
+  toKey: (message: Message) => unknown,
+  isPermitted: (message: Message, later: Message) => boolean = () => false,
+): string[] {
+  const ordered = listAccepted(history).filter(
+    ({ groupId, runs: [first] }) => groupId && first && first.recovery !== "late",
+  );
+  return [...Map.groupBy(ordered, toKey).values()].flatMap((group) =>
+    group.flatMap((message, index) => {
+      const later = group
+        .slice(index + 1)
+        .filter((each) => getFirstRun(each).position < getFirstRun(message).position)
+        .find((each) => !isPermitted(message, each));
+      return later ? `${describeMessage(message)}, behind ${describeMessage(later)}` : [];
+    }),
+  );
+}
+
+/**
+ * "A standby skips a message without a copy", and "the mark is missing if the old primary delivers
+ * that message itself". The overtaking message must have run in the other region.
+ */
+function wasSkippedByStandby(history: History, message: Message, later: Message): boolean {
+  const atStandby = getFirstRun(later);
+  const atPrimary = getFirstRun(message);
+  return (
+    message.outcome === "unprotected" &&
+    atStandby.broker !== atPrimary.broker &&
+    mayRunAtOldPrimary({ history, message, earlier: atStandby, later: atPrimary })
+  );
+}
+
+function getFirstRun({ runs }: Message): Run {
+  return runs[0] as Run;
+}
