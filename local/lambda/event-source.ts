@@ -79,7 +79,7 @@ export function startEventSource(
   };
   // With a batching window, one worker at a time fills a batch. Two open batches would share the
   // messages, and both would wait for their whole window although there are enough for a full one.
-  const limitOpenBatches = pLimit(source.windowSeconds > 0 ? 1 : source.concurrency);
+  const limitOpenBatches = pLimit(source.windowSeconds > 0 ? 1 : Number.POSITIVE_INFINITY);
   const handleBatch = async (): Promise<void> => {
     const messages: PolledMessage[] = [];
     // An outage can end before the function that it interrupted has returned.
