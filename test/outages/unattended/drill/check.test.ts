@@ -122,18 +122,32 @@ test.for([
   expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
 });
 
+const overtaken = { outcome: "unprotected", ranAt: 900, laterIn: "eu", laterAt: 460 } as const;
+
 test.for([
-  ["can lose its place in a partition if it has no copy", "unprotected", 900, "eu", false],
-  ["keeps its place if it has a copy", "protected", 900, "eu", true],
-  ["keeps its place after the partition", "unprotected", 1_100, "eu", true],
-  ["keeps its place among the runs of that region", "unprotected", 900, "us", true],
-] as const)("a FIFO message at an old primary %s", (row) => {
-  const [, outcome, ranAt, overtakenIn, isBroken] = row;
+  ["can lose its place in a partition if it has no copy", {}, false],
+  ["keeps its place if it has a copy", { outcome: "protected" }, true],
+  ["keeps its place after the partition", { ranAt: 1_100 }, true],
+  ["keeps its place before the promotion", { laterAt: 440 }, true],
+  ["keeps its place among the runs of that region", { laterIn: "us" }, true],
+] as const)("a FIFO message at an old primary %s", ([, change, isBroken]) => {
+  const { outcome, ranAt, laterIn, laterAt } = { ...overtaken, ...change };
   const history = createFailover();
   history.faults.splice(0, 1, { kind: "partition", from: 100, to: 1_000 });
+  // Both standbys promote in a partition.
+  history.states.promoted.us.push({ from: 455, to: 1_000 });
   add(history, [["us", ranAt]], { groupId: "a", outcome });
-  add(history, [[overtakenIn, 460, "promoted"]], { groupId: "a" });
+  add(history, [[laterIn, laterAt, "promoted"]], { groupId: "a" });
   expect(checkHistory(history).some(({ rule }) => rule === "order")).toBe(isBroken);
+});
+
+test("a FIFO message keeps its place among one region's runs after promotions in both directions", () => {
+  const history = createFailover();
+  history.decisions.push({ at: 750, broker: "us", kind: "promoted" });
+  history.states.promoted.us.push({ from: 750, to: 1_000 });
+  add(history, [["us", 800]], { groupId: "a", outcome: "unprotected" });
+  add(history, [["us", 790]], { groupId: "a" });
+  expect(checkHistory(history).map(({ rule }) => rule)).toContain("order");
 });
 
 test.for(cases)("%s breaks the rules %j", ([, rules, change]) => {

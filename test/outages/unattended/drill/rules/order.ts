@@ -1,4 +1,5 @@
 import { describeMessage, type History, listAccepted, type Message, type Run } from "../history.ts";
+import { overlaps } from "../spans.ts";
 import { mayRunAtOldPrimary } from "./repeats.ts";
 
 /**
@@ -35,7 +36,8 @@ export function listOvertaken(
 
 /**
  * "A standby skips a message without a copy", and "the mark is missing if the old primary delivers
- * that message itself". The overtaking message must have run in the other region.
+ * that message itself". The overtaking message must have run in the other region, while that
+ * region was promoted.
  */
 function wasSkippedByStandby(history: History, message: Message, later: Message): boolean {
   const atStandby = getFirstRun(later);
@@ -43,6 +45,7 @@ function wasSkippedByStandby(history: History, message: Message, later: Message)
   return (
     message.outcome === "unprotected" &&
     atStandby.broker !== atPrimary.broker &&
+    overlaps(history.states.promoted[atStandby.broker], atStandby.at) &&
     mayRunAtOldPrimary({ history, message, earlier: atStandby, later: atPrimary })
   );
 }
