@@ -35,9 +35,9 @@ export function listOvertaken(
 }
 
 /**
- * "A standby skips a message without a copy", and "the mark is missing if the old primary delivers
- * that message itself". The overtaking message must have run in the other region, while that
- * region was promoted.
+ * "A standby skips a message without a copy", which is not `late` "if the old primary delivers that
+ * message itself". The overtaking message must have run in the other region, while that region was
+ * promoted.
  */
 function wasSkippedByStandby(history: History, message: Message, later: Message): boolean {
   const atStandby = getFirstRun(later);
