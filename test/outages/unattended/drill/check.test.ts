@@ -20,7 +20,7 @@ function createFailover(): History {
 
 function add(
   { messages }: History,
-  runs: [Run["broker"], number, string?][],
+  runs: [Run["broker"], number, (string | undefined)?][],
   details: Partial<Message> = {},
 ): void {
   const body = `message ${messages.size}`;
@@ -122,6 +122,20 @@ test.for([
   expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
 });
 
+test.for([
+  ["permit a repeat of a message that one recovers meanwhile", 460, "promoted", false],
+  ["permit no repeat of a message that it has not recovered", 460, undefined, true],
+  ["permit no repeat of a later recovery", 900, "late", true],
+] as const)("two brokers that are both promoted %s", ([, ranAt, recovery, isBroken]) => {
+  const history = createFailover();
+  history.states.promoted.us.push({ from: 455, to: 705 });
+  add(history, [
+    ["eu", ranAt, recovery],
+    ["us", 1_300],
+  ]);
+  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+});
+
 const overtaken = { outcome: "unprotected", ranAt: 900, laterIn: "eu", laterAt: 460 } as const;
 
 test.for([
@@ -134,8 +148,6 @@ test.for([
   const { outcome, ranAt, laterIn, laterAt } = { ...overtaken, ...change };
   const history = createFailover();
   history.faults.splice(0, 1, { kind: "partition", from: 100, to: 1_000 });
-  // Both standbys promote in a partition.
-  history.states.promoted.us.push({ from: 455, to: 1_000 });
   add(history, [["us", ranAt]], { groupId: "a", outcome });
   add(history, [[laterIn, laterAt, "promoted"]], { groupId: "a" });
   expect(checkHistory(history).some(({ rule }) => rule === "order")).toBe(isBroken);

@@ -120,6 +120,17 @@ export const regressions: Record<string, Story> = {
     ],
     decisions: ["us promoted", ...oneCycle],
   },
+  "the later of two promotions repeats what the earlier one recovered during its outage": {
+    seed: 184_404,
+    consumers: "relay",
+    hasScheduledMessages: false,
+    promoteAfter: 60,
+    events: [
+      { at: 113, kind: "partition", seconds: 489 },
+      { ...fail("eu", 506, "dynamodb", "network"), after: "eu promoted", at: 13 },
+    ],
+    decisions: ["us promoted", ...oneCycle],
+  },
   "a promoted standby whose SQS fails gives up the producers": {
     hasScheduledMessages: false,
     events: [

@@ -134,10 +134,16 @@ function wasPromotedBeforeMoving({ history, message, later }: Repeat): boolean {
   );
 }
 
-/** "Two brokers promote each other", and neither has learnt of the other's promotion yet. */
+/**
+ * "Two brokers promote each other", and neither has learnt of the other's promotion yet. The later
+ * promotion then stays, and its broker never learns what the other one has recovered.
+ */
 function ranWhileBothWerePromoted({ history, earlier, later }: Repeat): boolean {
   const { us, eu } = history.states.promoted;
-  return earlier.broker !== later.broker && overlaps(us, later.at) && overlaps(eu, later.at);
+  const runs = earlier.recovery ? [earlier, later] : [later];
+  return (
+    earlier.broker !== later.broker && runs.some(({ at }) => overlaps(us, at) && overlaps(eu, at))
+  );
 }
 
 /** "A message was scheduled across one of two promotions in opposite directions." */
