@@ -1,5 +1,4 @@
 import { setTimeout as wait } from "node:timers/promises";
-import pLimit from "p-limit";
 import { toBatches } from "../../core/batches.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { Outages } from "../drills/outages.ts";
@@ -77,15 +76,24 @@ export function startEventSource(
     const earlierCount = outageCount;
     return () => wasDown || outageCount > earlierCount;
   };
-  // With a batching window, one worker at a time fills a batch. Two open batches would share the
-  // messages, and both would wait for their whole window although there are enough for a full one.
-  const limitOpenBatches = pLimit(source.windowSeconds > 0 ? 1 : Number.POSITIVE_INFINITY);
+  let latestFill = Promise.resolve();
+  /**
+   * With a batching window, one worker at a time fills a batch. Two open batches would share the
+   * messages, and both would wait for their whole window although there are enough for a full one.
+   * Importing `p-limit` for this would add a file to those that the packaged client loads.
+   */
+  const fillInTurn = (messages: PolledMessage[]): Promise<void> => {
+    const fill = () => fillBatch(messages, source, queue, stopping.signal, isStopped);
+    if (source.windowSeconds === 0) return fill();
+    latestFill = latestFill.then(fill, fill);
+    return latestFill;
+  };
   const handleBatch = async (): Promise<void> => {
     const messages: PolledMessage[] = [];
     // An outage can end before the function that it interrupted has returned.
     let wasInterrupted = watchForOutage();
     try {
-      await limitOpenBatches(() => fillBatch(messages, source, queue, stopping.signal, isStopped));
+      await fillInTurn(messages);
       // An outage that ended during a successful poll did not affect these messages.
       wasInterrupted = watchForOutage();
       const batches = splitBySize(messages, source.queueArn);

@@ -406,13 +406,13 @@ describe("an event source", () => {
     expect(await countMessages()).toBe(0);
   });
 
-  test("reports a missing queue and recovers once it exists", async () => {
+  test.for([0, 1])("outlasts a missing queue with a window of %i s", async (windowSeconds) => {
     const faults: unknown[] = [];
     const source: EventSource = {
       queueArn: queueArn(queue),
       functionArn: "f",
       batchSize: 10,
-      windowSeconds: 0,
+      windowSeconds,
       reportsFailures: true,
       concurrency: 1,
     };
