@@ -57,7 +57,10 @@ test("the service template bills an order in its own region, with IAM enforced",
     return JSON.parse(Payload?.transformToString() ?? "");
   }
   expect(await post("{")).toMatchObject({ statusCode: 400 });
-  expect(await post('{"id":"o-1","amount":25}')).toEqual({ statusCode: 202 });
+  expect(await post('{"id":"o-1","amount":25}')).toEqual({
+    statusCode: 202,
+    body: "accepted o-1\n",
+  });
 
   const bill = await findFunction(cloud, regions.us, "Bill");
   const readLog = new FilterLogEventsCommand({ logGroupName: `/aws/lambda/${bill.FunctionName}` });
