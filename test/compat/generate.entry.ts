@@ -84,6 +84,7 @@ const generatorsByCommit: Record<string, Record<string, Generator>> = {
   [formatCommits[32]]: Object.fromEntries(scenariosOfFormat32.map(toReadablePart)),
   [formatCommits[33]]: Object.fromEntries(scenariosOfFormat33.map(toReadablePart)),
   [releases["0.11"]]: listPartsSince03("0.11"),
+  [releases["0.12"]]: listPartsSince03("0.12"),
 };
 
 const [commit = "", ...partNames] = process.argv.slice(2);

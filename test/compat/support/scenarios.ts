@@ -68,30 +68,25 @@ const since011 = [
   stoppedScanScenario,
 ];
 
-/** The scenarios that each release can run. */
-export const scenariosByVersion: Record<Version, readonly Scenario[]> = {
-  "0.1": [],
-  "0.2": [],
+const addedByVersion: Partial<Record<Version, readonly Scenario[]>> = {
   "0.3": since03,
-  "0.4": [...since03, ...since04],
-  "0.5": [...since03, ...since04, ...since05],
-  "0.6": [...since03, ...since04, ...since05, ...since06],
-  "0.7": [...since03, ...since04, ...since05, ...since06, ...since07],
-  "0.8": [...since03, ...since04, ...since05, ...since06, ...since07, ...since08],
-  "0.9": [...since03, ...since04, ...since05, ...since06, ...since07, ...since08, ...since09],
-  "0.10": [since03, since04, since05, since06, since07, since08, since09, since010].flat(),
-  "0.11": [
-    since03,
-    since04,
-    since05,
-    since06,
-    since07,
-    since08,
-    since09,
-    since010,
-    since011,
-  ].flat(),
+  "0.4": since04,
+  "0.5": since05,
+  "0.6": since06,
+  "0.7": since07,
+  "0.8": since08,
+  "0.9": since09,
+  "0.10": since010,
+  "0.11": since011,
 };
+
+/** The scenarios that each release can run. */
+export const scenariosByVersion = Object.fromEntries(
+  listVersionsSince("0.1").map((version, index, versions) => [
+    version,
+    versions.slice(0, index + 1).flatMap((each) => addedByVersion[each] ?? []),
+  ]),
+) as Record<Version, Scenario[]>;
 
 /** Lists the scenarios of a release that the current code can also start. */
 export function listRepeatableScenarios(version: Version): Scenario[] {
