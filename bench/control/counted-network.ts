@@ -1,5 +1,5 @@
 import type { ControlPorts } from "../../core/broker/control-ports.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { updateBrokerRecord } from "../../core/broker/state/broker-record.ts";
 import { withBrokerSummary } from "../../core/broker/state/broker-summary.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";

@@ -41,7 +41,6 @@ export function defineNetwork(network: string): NetworkInput {
   }));
   return {
     network,
-    edition: 2027,
     defaults: {
       policy: { visibilityTimeoutSeconds: 300, redeliveryPolicy: { maximumRedeliveries: 2 } },
       destinationPolicies: [{ destination: "jobs.fifo", home: "us" }],

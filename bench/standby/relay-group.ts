@@ -29,7 +29,6 @@ const { region } = us.location;
 const consumers = [{ destination: queue, countsFailures: true }];
 const configuration: NetworkInput = {
   network: "model",
-  edition: 2027,
   defaults: {
     queues: [{ name: queue, entry: true }],
     destinationPolicies: [{ destination: queue, home: "us" }],

@@ -94,10 +94,7 @@ function bundleFunctions(checkout: string, project: string, names: string[]): Bu
 async function sampleColdStarts(functions: readonly BundledFunction[]): Promise<number[][]> {
   const consumers = [{ destination: "queue://orders.new", countsFailures: true }];
   const brokers = { a: { region, consumers } };
-  const network = await startNetwork(
-    { network: "bench", edition: 2027, brokers },
-    { onceTable: "once" },
-  );
+  const network = await startNetwork({ network: "bench", brokers }, { onceTable: "once" });
   try {
     const env = { ...network.environmentFor(region), SPANMQ_NETWORK: "bench", SPANMQ_BROKER: "a" };
     const EVENT = JSON.stringify(await createEvent(network, env));

@@ -18,7 +18,7 @@ const regions = { us: "us-east-1", eu: "eu-west-1" };
 export async function withNetwork({ us, eu, ...settings }, steps) {
   const brokers = { us: { region: regions.us, ...us }, eu: { region: regions.eu, ...eu } };
   const network = await startNetwork(
-    { network: "lab", edition: 2027, brokers, ...settings },
+    { network: "lab", brokers, ...settings },
     { subscriptionGraceSeconds: 0 },
   );
   try {

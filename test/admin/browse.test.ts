@@ -70,7 +70,7 @@ test("tail reads a queue whose function counts failures, until a message has use
       ? { Messages: messages.splice(0) }
       : { Attributes: { RedrivePolicy: '{"maxReceiveCount":1000}' } };
   const a = { region, consumers: [{ destination: "queue://orders", countsFailures: true }] };
-  const broker = createFakeBroker({ network: "n", edition: 2027, brokers: { a } }, "a", respond);
+  const broker = createFakeBroker({ network: "n", brokers: { a } }, "a", respond);
   const texts: unknown[] = [];
   const tailing = tail(toNetwork([broker]), {
     ...request,

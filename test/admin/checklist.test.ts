@@ -45,7 +45,7 @@ test.for<[object, RegExp[]]>([
   [{}, []],
   [{ deployment: { ...deployment, logLevel: "info" } }, []],
   [{ edition: undefined }, [/edition: Add "edition": 2027/, /alarms: .*alarmOnErrors/]],
-  [{ edition: 2027, defaults: {} }, []],
+  [{ defaults: {} }, []],
   [{ deployment: { operatorsRoleArn } }, [/alarms: Set deployment.alarmTopic/]],
   [{ deployment: { alarmTopic: "on-call" } }, [/operators: Set/]],
   [{ defaults: {} }, [/redelivery: .* queue:..orders\.$/, /replay: .* queue:..orders\.$/]],

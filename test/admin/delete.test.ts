@@ -5,7 +5,7 @@ import { listDeadLetters } from "../../admin/dead-letters/list.ts";
 import { deleteDestination } from "../../admin/destinations/delete.ts";
 import { deleteDurable } from "../../admin/subscriptions/delete.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { storeScheduled } from "../../core/broker/schedule/store.ts";
 import { destinationRows, viewRows } from "../../core/broker/state/rows.ts";
 import { toDestination } from "../../core/destination/destination.ts";

@@ -4,7 +4,7 @@ import { createAdmin } from "../../admin/connect.ts";
 import type { MessageHistory } from "../../admin/index.ts";
 import { searchScheduled } from "../../admin/scheduled/search.ts";
 import { toAttributes } from "../../aws/transport/codec.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type SimulatedNetwork, simulate } from "../support/simulator/network.ts";

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
 import { describePause } from "../../admin/pauses/format.ts";
 import { explainPauses } from "../../admin/pauses/report.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { connectionRows, pauseRows } from "../../core/broker/state/rows.ts";
 import { stubClient } from "../support/stub.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";

@@ -1,7 +1,7 @@
 import { SQSClient } from "@aws-sdk/client-sqs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { decodeRecord } from "../../core/standby/record-format.ts";
 import { createFakeBroker, region, type SqsInput, toNetwork } from "./fake-broker.ts";
 

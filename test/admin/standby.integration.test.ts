@@ -885,7 +885,6 @@ describe("status", () => {
   test("reports no gap for the traffic of a network that a sync link protects", async () => {
     const input = {
       network: oneWay.network,
-      edition: 2027,
       defaults: { queues: ["orders"] },
       brokers: { us: { region }, eu: { region } },
       links: [{ link: "us <-> eu", standby: "sync" }],

@@ -19,7 +19,7 @@ beforeAll(async () => {
     destinationPolicies: [{ destination: "queue://unaudited", enableAudit: false }],
   };
   const [network, activeMq, runner] = await Promise.all([
-    startNetwork({ network: "shop", edition: 2027, brokers: { us } }, { onceTable: "commits" }),
+    startNetwork({ network: "shop", brokers: { us } }, { onceTable: "commits" }),
     startActiveMq(),
     startScenarioRunner(6),
   ]);

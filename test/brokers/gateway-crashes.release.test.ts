@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import { type GatewayProcess, startGatewayProcess } from "./support/gateway-process.ts";
 import { type SpringApp, startSpringApp } from "./support/spring.ts";
 import { regions, startTwoRegions } from "./support/two-regions.ts";
@@ -10,7 +10,7 @@ const senderCount = 20;
 const wait = { timeout: 900_000, interval: 200 };
 
 async function startRegion(
-  network: EmbeddedNetwork,
+  network: LocalNetwork,
   broker: "us" | "eu",
   role: "producer" | "consumer",
 ): Promise<{ gateway: GatewayProcess; app: SpringApp }> {

@@ -89,7 +89,6 @@ async function start(client: keyof typeof clients) {
   const network = await startNetwork(
     {
       network: "shop",
-      edition: 2027,
       defaults: { queues: ["orders", "invoices", "exports"], topics: ["prices"] },
       brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
       links: [{ link: "us <-> eu", standby: "sync" }],

@@ -4,8 +4,8 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import type { SpanMqGateway } from "../../gateway/index.ts";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { Gateway } from "../../gateway/index.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import { findFreePort } from "./support/broker.ts";
 import { prepareLibraryClients, startJava } from "./support/java.ts";
 import {
@@ -18,8 +18,8 @@ import {
 import { sameResults } from "./support/openwire-scenarios.ts";
 
 const options = { timeout: 300_000 };
-let network: EmbeddedNetwork;
-let gateway: SpanMqGateway;
+let network: LocalNetwork;
+let gateway: Gateway;
 
 beforeAll(async () => {
   prepareLibraryClients();

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import { findFreePort } from "./support/broker.ts";
 import { startGate } from "./support/gate.ts";
 import { startGatewayProcess } from "./support/gateway-process.ts";
@@ -9,7 +9,7 @@ const count = 400;
 const orders = Array.from({ length: count }, (_, index) => `order-${index}`).toSorted();
 const wait = { timeout: 200_000, interval: 50 };
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 let client: ScenarioRunner;
 
 beforeAll(async () => {

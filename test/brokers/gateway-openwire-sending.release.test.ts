@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import type { SpanMqGateway } from "../../gateway/index.ts";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { Gateway } from "../../gateway/index.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import {
   type ScenarioRunner,
   startActiveMq,
@@ -11,9 +11,9 @@ import {
 
 const options = { timeout: 900_000 };
 
-let network: EmbeddedNetwork;
-let gateway: SpanMqGateway;
-let other: SpanMqGateway;
+let network: LocalNetwork;
+let gateway: Gateway;
+let other: Gateway;
 let activeMq: Awaited<ReturnType<typeof startActiveMq>>;
 let client: ScenarioRunner;
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, test, vi } from "vitest";
-import type { Connection } from "../../client/index.ts";
-import type { SpanMqGateway } from "../../gateway/index.ts";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { Client } from "../../client/index.ts";
+import type { Gateway } from "../../gateway/index.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import type { JmsMessage } from "./support/jms-client.ts";
 import { startOpenWireGateway } from "./support/openwire.ts";
 import { samples } from "./support/samples.ts";
@@ -10,12 +10,12 @@ import { connectTo, regions, startTwoRegions } from "./support/two-regions.ts";
 
 const wait = { timeout: 80_000, interval: 100 };
 
-let network: EmbeddedNetwork;
-let gateways: SpanMqGateway[] = [];
+let network: LocalNetwork;
+let gateways: Gateway[] = [];
 /** Spring Boot applications, each on its own region's gateway. Only `eu` has listeners. */
 let us: SpringApp;
 let eu: SpringApp;
-let usClient: Connection;
+let usClient: Client;
 
 beforeAll(async () => {
   network = await startTwoRegions();

@@ -1,7 +1,7 @@
 import { GetQueueUrlCommand, ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, test, vi } from "vitest";
-import type { Connection, SpanMqMessage } from "../../client/index.ts";
-import type { EmbeddedNetwork } from "../../local/network.ts";
+import type { Client, SpanMqMessage } from "../../client/index.ts";
+import type { LocalNetwork } from "../../local/network.ts";
 import type { JmsMessage } from "./support/jms-client.ts";
 import { emojiSamples, samples } from "./support/samples.ts";
 import { type SpringApp, startSpringApp } from "./support/spring.ts";
@@ -9,12 +9,12 @@ import { connectTo, regions, startTwoRegions } from "./support/two-regions.ts";
 
 const wait = { timeout: 80_000, interval: 100 };
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 /** Spring Boot applications, each on its own region's gateway. Only `eu` has listeners. */
 let us: SpringApp;
 let eu: SpringApp;
-let usClient: Connection;
-let euClient: Connection;
+let usClient: Client;
+let euClient: Client;
 
 beforeAll(async () => {
   network = await startTwoRegions({ gateway: true });

@@ -10,7 +10,7 @@ import { traceMessage } from "./network/trace.ts";
 import { runChaos } from "./run.ts";
 
 /** The fixed seeds were chosen in networks without an edition or batched claims. */
-const asChosen = { edition: undefined, hasBatchClaimFaults: false };
+const asChosen = { basePolicy: "permissive" as const, hasBatchClaimFaults: false };
 
 describe(`random scenarios with injected faults, seed ${seed}`, () => {
   test("give the same report for the same seed", async () => {

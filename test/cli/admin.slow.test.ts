@@ -9,10 +9,10 @@ import {
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type AdminClient, connectAdmin } from "../../admin/index.ts";
-import { type Connection, connect } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { longWait } from "../support/eventually.ts";
 import { createSession, getRole } from "../support/iam/recorder.ts";
 import { operatorsRoleArn } from "../support/iam/roles.ts";
@@ -51,8 +51,8 @@ const cwd = createDirectory({
   "network.jsonc": configuration,
   "handler.mjs": "export const handler = async () => ({ batchItemFailures: [] });",
 });
-const connections: Connection[] = [];
-let network: EmbeddedNetwork;
+const connections: Client[] = [];
+let network: LocalNetwork;
 let admin: AdminClient;
 
 beforeAll(async () => {
@@ -417,7 +417,7 @@ function findCommand(output: string, start: string): string {
   return new RegExp(`spanmq (${start}.*)`).exec(output)?.[1] ?? "";
 }
 
-async function open(broker: keyof typeof regions): Promise<Connection> {
+async function open(broker: keyof typeof regions): Promise<Client> {
   const connection = await connect({ ...getOptions(broker), clientID: "app", onProblem: () => {} });
   connections.push(connection);
   return connection;

@@ -1,10 +1,10 @@
 import { CreateQueueCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type Admin, connectAdmin, connectBridgeFunction } from "../../admin/index.ts";
-import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
+import { type AdminClient, connectAdmin, connectBridgeFunction } from "../../admin/index.ts";
+import { type Client, connect, type SpanMqMessage } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { deleteQueueAndFreeName } from "../support/delete-queue.ts";
 import { eventually } from "../support/eventually.ts";
 import { createSession, getRole } from "../support/iam/recorder.ts";
@@ -46,8 +46,8 @@ const configuration: NetworkInput = {
 };
 const cwd = createDirectory({ "network.jsonc": configuration });
 
-let network: EmbeddedNetwork;
-let admin: Admin;
+let network: LocalNetwork;
+let admin: AdminClient;
 beforeAll(async () => {
   network = await startNetwork(configuration, { standIns: true, subscriptionGraceSeconds: 0 });
   expect(await network.waitForRouting(120_000)).toEqual([]);
@@ -176,14 +176,14 @@ function run(...args: string[]) {
   return runCli(["bridge", ...args], { cwd, env: getOptions("us").env as Record<string, string> });
 }
 
-async function open(broker: keyof typeof regions): Promise<Connection> {
+async function open(broker: keyof typeof regions): Promise<Client> {
   const connection = await connect(getOptions(broker));
   onTestFinished(() => connection.close());
   return connection;
 }
 
-async function subscribe(connection: Connection, topic: string): Promise<ReceivedMessage[]> {
-  const received: ReceivedMessage[] = [];
+async function subscribe(connection: Client, topic: string): Promise<SpanMqMessage[]> {
+  const received: SpanMqMessage[] = [];
   await connection.subscribe(topic, (message) => received.push(message));
   await connection.ready();
   return received;

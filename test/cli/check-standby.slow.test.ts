@@ -25,7 +25,6 @@ test("check says that nothing is protected, and still passes with --strict", asy
   }));
   const network = {
     network: "orders",
-    edition: 2027,
     defaults: { destinationPolicies },
     brokers: { us: { region: "us-east-1" }, eu: { region: "eu-west-1" } },
     links: [{ link: "us <-> eu", standby: "sync" }],

@@ -14,7 +14,7 @@ const us = { region: "eu-north-1", queues: ["plain", "guarded"], consumers, dest
 
 // Another app deploys the broker.
 const { folder: cwd } = createAppProject({
-  "network.jsonc": { network: "shop", edition: 2027, brokers: { us } },
+  "network.jsonc": { network: "shop", brokers: { us } },
   "app.mjs": `
     import { App, Stack } from "aws-cdk-lib";
     import { AuditTable, Broker, loadNetworkSync, SpanMqFunction } from "spanmq/cdk";

@@ -3,7 +3,7 @@ import { GetQueueUrlCommand, ReceiveMessageCommand, SendMessageCommand } from "@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -46,7 +46,7 @@ const cwd = createDirectory({
     brokers: { ...configuration.brokers, ap: { region: "ap-south-1" } },
   },
 });
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 
 beforeAll(async () => {
   // A tick could restore the subscription that one test deletes.

@@ -18,7 +18,7 @@ import {
   parseFutureTime,
   parseTime,
 } from "../../cli/terminal/arguments.ts";
-import type { ReceivedMessage } from "../../client/index.ts";
+import type { SpanMqMessage } from "../../client/index.ts";
 import { folderWith } from "../support/folder-with.ts";
 
 describe("arguments", () => {
@@ -126,7 +126,7 @@ describe("printed messages", () => {
   });
 });
 
-function createMessage(text: string): ReceivedMessage {
+function createMessage(text: string): SpanMqMessage {
   return {
     id: text,
     destination: `queue://${text}`,

@@ -147,7 +147,7 @@ describe("check", () => {
   test("suggests the audit for a replay policy that was copied from ActiveMQ", async () => {
     const policy = { replayWhenNoConsumers: true, enableAudit: false };
     const destinationPolicies = [{ destination: "queue://>", ...policy }];
-    const file = { ...network, edition: 2027, defaults: { destinationPolicies } };
+    const file = { ...network, defaults: { destinationPolicies } };
     const cwd = createDirectory({ "network.jsonc": file });
     const { stdout } = await runCli(["check", "--strict", "--json"], { cwd });
     expect(JSON.parse(stdout)).toMatchObject({ ok: true, suggestions: [{ id: "replay-audit" }] });

@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
 import { addPauseCommands } from "../../cli/admin/pause.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
 import { stubClient } from "../support/stub.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ReceivedMessage } from "../../client/index.ts";
+import type { SpanMqMessage } from "../../client/index.ts";
 import { twoRegions, useNetwork } from "./test-network.ts";
 
 const declared = "ActiveMQ.Advisory.MessageDLQd.Queue.late";
@@ -8,7 +8,7 @@ const { connectTo } = useNetwork(twoRegions({ topics: [declared], queues: ["late
 test("a subscriber of ActiveMQ.Advisory.> hears of every kind of event", async () => {
   const problems: Error[] = [];
   const us = await connectTo("us", problems);
-  const received = new Map<string, ReceivedMessage>();
+  const received = new Map<string, SpanMqMessage>();
   await us.subscribe("ActiveMQ.Advisory.>", (message) => {
     received.set(message.destination.replace("topic://ActiveMQ.Advisory.", ""), message);
   });

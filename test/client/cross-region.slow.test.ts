@@ -3,11 +3,11 @@ import { GetQueueAttributesCommand, SetQueueAttributesCommand } from "@aws-sdk/c
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import {
-  type Connection,
+  type Client,
   connect,
   defineQueue,
-  type ReceivedMessage,
   type SendOptions,
+  type SpanMqMessage,
 } from "../../client/index.ts";
 import { longWait } from "../support/eventually.ts";
 import { twoRegions, useNetwork } from "./test-network.ts";
@@ -18,10 +18,10 @@ type Kind = "queue" | "topic";
 const kinds: readonly { readonly kind: Kind }[] = [{ kind: "queue" }, { kind: "topic" }];
 
 /** Starts a consumer. `arrived` resolves with its first `count` messages. */
-async function listen(connection: Connection, kind: Kind, name: string, count = 1) {
-  const received: ReceivedMessage[] = [];
-  const { promise: arrived, resolve } = Promise.withResolvers<readonly ReceivedMessage[]>();
-  const handler = (message: ReceivedMessage): void => {
+async function listen(connection: Client, kind: Kind, name: string, count = 1) {
+  const received: SpanMqMessage[] = [];
+  const { promise: arrived, resolve } = Promise.withResolvers<readonly SpanMqMessage[]>();
+  const handler = (message: SpanMqMessage): void => {
     received.push(message);
     if (received.length === count) resolve(received);
   };
@@ -41,17 +41,17 @@ async function sendAcrossLink(
   name: string,
   body: string | Uint8Array,
   options: SendOptions = {},
-): Promise<ReceivedMessage> {
+): Promise<SpanMqMessage> {
   const [us, eu] = await connectBoth();
   const { arrived } = await listen(eu, kind, name);
   await eu.ready({ timeout: longWait.timeout });
   await (kind === "queue" ? us.send(name, body, options) : us.publish(name, body, options));
   const [message] = await arrived;
   await eu.close();
-  return message as ReceivedMessage;
+  return message as SpanMqMessage;
 }
 
-function texts(messages: readonly ReceivedMessage[]): readonly string[] {
+function texts(messages: readonly SpanMqMessage[]): readonly string[] {
   return messages.map(({ text }) => text).toSorted();
 }
 
@@ -188,8 +188,8 @@ describe.concurrent("a consumer in the other region", () => {
   test("receives matching messages, while the others wait at their origin", async () => {
     const [us, eu] = await connectBoth();
     const [cheap, expensive] = [
-      Promise.withResolvers<ReceivedMessage>(),
-      Promise.withResolvers<ReceivedMessage>(),
+      Promise.withResolvers<SpanMqMessage>(),
+      Promise.withResolvers<SpanMqMessage>(),
     ];
     await eu.consume("queue://offers", expensive.resolve, {
       selector: "price > 10 AND currency = 'EUR'",

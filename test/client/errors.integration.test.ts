@@ -1,6 +1,6 @@
 import { DeleteQueueCommand } from "@aws-sdk/client-sqs";
 import { describe, expect, test, vi } from "vitest";
-import { type Connection, connect, type SendOptions } from "../../client/index.ts";
+import { type Client, connect, type SendOptions } from "../../client/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { twoRegions, useEmulatedNetwork } from "./test-network.ts";
 
@@ -55,11 +55,11 @@ describe("connect explains", () => {
 });
 
 function sendWithProperties(properties: SendOptions["properties"] & object) {
-  return (us: Connection) => us.send("orders.new", "", { properties });
+  return (us: Client) => us.send("orders.new", "", { properties });
 }
 
 describe("a connection refuses", () => {
-  test.for<{ rule: string; call: (us: Connection) => Promise<unknown>; says: string }>([
+  test.for<{ rule: string; call: (us: Client) => Promise<unknown>; says: string }>([
     {
       rule: "to send to a topic",
       call: (us) => us.send("topic://prices", ""),
@@ -175,7 +175,7 @@ describe("a connection refuses", () => {
     await expect(call(await connectTo("us"))).rejects.toThrow(says);
   });
 
-  test.for<{ rule: string; call: (us: Connection) => Promise<unknown> }>([
+  test.for<{ rule: string; call: (us: Client) => Promise<unknown> }>([
     { rule: "to send", call: (us) => us.send("orders.new", "") },
     { rule: "to publish", call: (us) => us.publish("prices.x", "") },
     { rule: "to consume", call: (us) => us.consume("orders.new", () => {}) },

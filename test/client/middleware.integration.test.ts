@@ -7,13 +7,11 @@ import { createAddressResolver } from "../../aws/addresses.ts";
 import {
   type BatchHandler,
   type Handler,
+  type Message,
   memoryStore,
-  type SpanMqEvent,
   type SpanMqMiddlewareOptions,
-  spanmqMiddleware,
   UnrecoverableError,
   type WorkerEvent,
-  type WorkerMessage,
   workerMiddleware,
   once as wrapOnce,
 } from "../../client/index.ts";
@@ -251,7 +249,7 @@ describe("the last receive that a redelivery policy permits", () => {
     send.mockResolvedValueOnce(redriveTo(exhaustedArn));
     const slow = withResolvers<void>();
     let running: Promise<void> | undefined;
-    const run = (event: SpanMqEvent) => {
+    const run = (event: WorkerEvent) => {
       running = event.consume(() => slow.promise);
       return running;
     };
@@ -323,7 +321,7 @@ test("acknowledges the finished messages when the function is about to time out"
   const slow = withResolvers<void>();
   const handler = vi.fn<Handler>(({ text }) => text === "a2" && slow.promise);
   let running: Promise<void> | undefined;
-  const run = (event: SpanMqEvent) => {
+  const run = (event: WorkerEvent) => {
     running = event.consume(handler);
     return running;
   };
@@ -337,7 +335,7 @@ test("acknowledges the finished messages when the function is about to time out"
 });
 
 test("fails the whole batch if the function throws after consuming it", async () => {
-  const run = async (event: SpanMqEvent) => {
+  const run = async (event: WorkerEvent) => {
     await event.consume(() => {});
     throw new Error("commit failed");
   };
@@ -356,7 +354,7 @@ test.for([consume, consumeBatch])("$name postpones ten records per SQS call", as
 
 describe("a hung message", () => {
   const records = [aRecord("hung"), aRecord("healthy")];
-  const hang = ({ text }: WorkerMessage) => text === "hung" && new Promise(() => {});
+  const hang = ({ text }: Message) => text === "hung" && new Promise(() => {});
   beforeEach(() => {
     vi.useFakeTimers();
     return () => vi.useRealTimers();
@@ -386,7 +384,7 @@ describe("a hung message", () => {
 
   test("gets half of the margin if its handler has read the signal", async () => {
     const commit = vi.fn();
-    const handler = vi.fn((message: WorkerMessage) => !message.signal.aborted && hang(message));
+    const handler = vi.fn((message: Message) => !message.signal.aborted && hang(message));
     const endsAt = Date.now() + 60_000;
     const run = (event: WorkerEvent) => event.consume(handler).then(commit);
     const response = invoke(records, run, {}, () => endsAt - Date.now());
@@ -422,7 +420,7 @@ describe("a hung message", () => {
       const once = { store: memoryStore(), handlerTimeout: 60_000 };
       const isWrapped = kind === "the handler's";
       const late = () => new Promise((resolve) => setTimeout(resolve, 59_600));
-      const run = (event: SpanMqEvent) => event.consume(isWrapped ? wrapOnce(late, once) : late);
+      const run = (event: WorkerEvent) => event.consume(isWrapped ? wrapOnce(late, once) : late);
       const response = invoke([aRecord("a1")], run, isWrapped ? {} : { once });
       await vi.advanceTimersByTimeAsync(59_600);
       expect(await response).toEqual(failures("a1"));
@@ -466,7 +464,7 @@ test.for(["the middleware's", "the handler's"])(
     const once = { store: memoryStore(), handlerTimeout: 60_000 };
     const isWrapped = kind === "the handler's";
     const cause = new Error("commit failed");
-    const run = async (event: SpanMqEvent) => {
+    const run = async (event: WorkerEvent) => {
       await event.consume(isWrapped ? wrapOnce(() => {}, once) : () => {});
       throw cause;
     };
@@ -573,7 +571,7 @@ test("gives the handler the original body if a later middleware parses it", asyn
   const record = { ...aRecord("a1"), body: '{"id":9007199254740993}' };
   const handler = vi.fn();
   await middy()
-    .use(spanmqMiddleware({ network: "orders", broker: "us" }))
+    .use(workerMiddleware({ network: "orders", broker: "us" }))
     .before(() => void Object.assign(record, { body: JSON.parse(record.body) }))
     .handler((event) => event.consume(handler))({ Records: [record] } as never, {} as Context);
   expect(handler.mock.calls).toMatchObject([[{ text: '{"id":9007199254740993}' }]]);
@@ -638,9 +636,9 @@ async function invoke(
   getRemainingTimeInMillis = () => 60_000,
 ): Promise<unknown> {
   const handler = middy()
-    .use(spanmqMiddleware({ network: "orders", broker: "us", ...options }))
+    .use(workerMiddleware({ network: "orders", broker: "us", ...options }))
     .handler((event) => run(event as WorkerEvent));
-  return handler({ Records } as SpanMqEvent, { getRemainingTimeInMillis } as Context);
+  return handler({ Records } as WorkerEvent, { getRemainingTimeInMillis } as Context);
 }
 
 /** The id is also the body, and its first letter is the message group. */

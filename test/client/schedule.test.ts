@@ -2,7 +2,7 @@ import middy from "@middy/core";
 import type { Context } from "aws-lambda";
 import { beforeEach, expect, test, vi } from "vitest";
 import { createFeatureCheck } from "../../client/broker/features.ts";
-import { type SpanMqEvent, spanmqMiddleware } from "../../client/index.ts";
+import { type WorkerEvent, workerMiddleware } from "../../client/index.ts";
 import {
   createBypassChecker,
   createPropertyChecker,
@@ -185,13 +185,13 @@ test.for([
 test("reports such a message in Lambda, once for all invocations", async () => {
   const onProblem = vi.fn();
   const handler = middy()
-    .use(spanmqMiddleware({ onProblem }))
+    .use(workerMiddleware({ onProblem }))
     .handler((event) => event.consume(() => {}));
   for (const body of ["x", "y"]) {
     const event = createTopicEvent("prices", { body });
     const AMQ_SCHEDULED_DELAY = { Type: "Number", Value: "1000" };
     Object.assign(event.Records[0]?.Sns.MessageAttributes ?? {}, { AMQ_SCHEDULED_DELAY });
-    await handler(event as SpanMqEvent, {} as Context);
+    await handler(event as WorkerEvent, {} as Context);
   }
   expect(onProblem.mock.calls).toMatchObject([[{ code: "UNSUPPORTED_PROPERTY" }]]);
 });

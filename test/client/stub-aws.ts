@@ -15,7 +15,7 @@ import {
   sqsSource,
 } from "../../bridge/index.ts";
 import { connect } from "../../client/index.ts";
-import { brokerFeatures } from "../../core/broker/features.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { networkOf, pair } from "../support/simulator/topologies.ts";

@@ -1,7 +1,7 @@
 // test/brokers has the cases that need a real ActiveMQ.
 
 import { expect, it } from "vitest";
-import type { SpanMqGateway } from "../../gateway/index.ts";
+import type { Gateway } from "../../gateway/index.ts";
 import type { ConnectorOptions } from "../support/fake-activemq.ts";
 import { connectOpenWire } from "../support/openwire-client.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -86,7 +86,7 @@ it("keeps a message until ActiveMQ has accepted it", async () => {
 it("takes over the consumers that an earlier link left at another gateway", async () => {
   const { us, connectPeer, startGateway } = await start();
   await us.consume("jobs", ignore, { priority: -1 });
-  const subscribe = async (gateway?: SpanMqGateway) => {
+  const subscribe = async (gateway?: Gateway) => {
     const peer = await connectPeer({}, gateway);
     peer.addConsumer("queue://jobs");
     await sleep(20_000);

@@ -18,7 +18,7 @@ import { regions } from "./network.ts";
 export function synthesiseBroker(broker: object, extend: (stack: BrokerStack) => void): Stack {
   const app = anApp();
   const brokers = { us: { region: regions.us, ...broker } };
-  const network = parseNetworkOrThrow({ network: "shop", edition: 2027, brokers }, accountId);
+  const network = parseNetworkOrThrow({ network: "shop", brokers }, accountId);
   for (const stack of buildNetwork(app, network)) extend(stack);
   const { template } = app.synth().getStackByName("spanmq-shop-us");
   return readStack("spanmq-shop-us", regions.us, template);

@@ -1,12 +1,11 @@
 import { expect, onTestFinished, test } from "vitest";
-import { type ReceivedMessage, UnrecoverableError } from "../../client/index.ts";
+import { type SpanMqMessage, UnrecoverableError } from "../../client/index.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { regions } from "./network.ts";
 
 const names = ["plain", "copied", "moved", "looped"];
 const network = prepareNetwork({
-  edition: 2027,
   defaults: {
     queues: [...names, ...names.map((name) => `DLQ.${name}`), "alerts"],
     policy: { deadLetterStrategy: { individualDeadLetterStrategy: { queuePrefix: "DLQ." } } },
@@ -32,7 +31,7 @@ async function start() {
   const admin = await grant("operator", { operate: true }).connectAdmin();
 
   async function collect(broker: "us" | "eu", queue: string, options = {}) {
-    const received: ReceivedMessage[] = [];
+    const received: SpanMqMessage[] = [];
     await clients[broker].consume(queue, (message) => void received.push(message), options);
     await clients[broker].ready();
     return received;
@@ -119,7 +118,7 @@ test("a dead letter that is sent again with its properties is a new message", as
   await reject("plain");
   await us.send("plain", "first");
   await sleep(5_000);
-  const { properties } = letters[0] as ReceivedMessage;
+  const { properties } = letters[0] as SpanMqMessage;
   expect(properties).toHaveProperty("dlqDeliveryFailureStack");
 
   await us.send("plain", "fails", { properties });

@@ -34,7 +34,6 @@ const functions = ["us", "eu"].flatMap((broker) =>
   })),
 ) as CheckedHandler[];
 const { network } = prepareNetwork({
-  edition: 2027,
   bestEffortFifoQueues: ["steps.fifo"],
   defaults: { queues: ["orders", ...fifoQueues] },
   brokers: {

@@ -10,7 +10,6 @@ import { eu, startRegions, us } from "./mesh-world.ts";
 
 const tenant = { fairGroup: "customer-7" };
 const network = prepareNetwork({
-  edition: 2027,
   defaults: {
     queues: ["jobs", "clicks"],
     topics: ["news"],

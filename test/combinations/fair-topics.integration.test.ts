@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type ReceivedMessage, UnrecoverableError } from "../../client/index.ts";
+import { type SpanMqMessage, UnrecoverableError } from "../../client/index.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
@@ -64,8 +64,8 @@ test.for(networks)(
     const aws = await startVirtualNetwork(stacks, { observe });
     const us = await aws.connect("us");
     const eu = await aws.connect("eu", { clientID: "app" });
-    const received: ReceivedMessage[] = [];
-    const handler = (message: ReceivedMessage): void => {
+    const received: SpanMqMessage[] = [];
+    const handler = (message: SpanMqMessage): void => {
       const isFirst = received.every(({ text }) => text !== message.text);
       received.push(message);
       if (message.text === "fails" && isFirst) throw new UnrecoverableError("invalid");

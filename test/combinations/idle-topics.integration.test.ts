@@ -6,7 +6,6 @@ import { startRegions, us } from "./mesh-world.ts";
 const minuteMs = 60_000;
 const destinationPolicies = [{ destination: "topic://idle.>", gcInactiveDestinations: true }];
 const network = prepareNetwork({
-  edition: 2027,
   brokers: { us: { ...us, autoCreateDestinations: ["topic://>"], destinationPolicies } },
 });
 

@@ -7,7 +7,6 @@ import { regions } from "./network.ts";
 const queues = ["orders", "drafts", "ActiveMQ.DLQ"];
 const destinationPolicies = [{ destination: "queue://orders", standby: "eu" }];
 const network = prepareNetwork({
-  edition: 2027,
   brokers: {
     us: { region: regions.us, queues, destinationPolicies },
     eu: { region: regions.eu, queues },

@@ -4,7 +4,7 @@ import { prepareNetwork } from "./enforced-account.ts";
 import { ap, eu, startRegions, us } from "./mesh-world.ts";
 
 const minuteMs = 60_000;
-const base = { edition: 2027 as const, defaults: { queues: ["jobs"] } };
+const base = { defaults: { queues: ["jobs"] } };
 const pair = prepareNetwork({ ...base, brokers: { us, eu }, links: ["us <-> eu"] });
 const mesh = prepareNetwork({
   ...base,

@@ -5,7 +5,7 @@ import { connectAdmin } from "../../admin/index.ts";
 import {
   createHandler,
   defineTopic,
-  type ReceivedMessage,
+  type SpanMqMessage,
   UnrecoverableError,
 } from "../../client/index.ts";
 import type { CheckedHandler } from "../../local/handlers/options.ts";
@@ -39,7 +39,6 @@ function describeBroker(broker: Broker, peer: Broker) {
 
 const network = prepareNetwork(
   {
-    edition: 2027,
     defaults: { topics: ["payments", "changes.fifo"] },
     subscriptions: {
       ledger: { topic: "payments", selector: "kind = 'paid'" },
@@ -94,7 +93,7 @@ async function start() {
     return connection;
   }
   async function collect(broker: Broker, queue: string, received: string[] = []) {
-    const record = ({ text }: ReceivedMessage) =>
+    const record = ({ text }: SpanMqMessage) =>
       void received.push(queue === "mail" ? JSON.parse(text).id : text);
     const connection = await open(worker, broker);
     await connection.consume(queue, record);

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
-import type { ReceivedMessage } from "../../client/index.ts";
+import type { SpanMqMessage } from "../../client/index.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { connectJms, settle } from "../gateway/jms/jms-client.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -39,7 +39,7 @@ async function start() {
   const brokers = [operator.at("us"), operator.at("eu")];
   const admin = await connectAdmin({ network: "shop", brokers });
   const received: string[] = [];
-  const record = ({ text, deliveryCount }: ReceivedMessage) =>
+  const record = ({ text, deliveryCount }: SpanMqMessage) =>
     void received.push(deliveryCount === 1 ? text : `${text} again`);
   async function connect(broker?: "us" | "eu") {
     const connection = await app.connect(broker);

@@ -9,7 +9,6 @@ import { regions } from "./network.ts";
 
 const pair = { from: "us", to: "eu" };
 const network = prepareNetwork({
-  edition: 2027,
   defaults: { queues: ["orders", "jobs"] },
   brokers: {
     us: {

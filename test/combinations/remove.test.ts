@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { addRemoveCommand } from "../../cli/admin/remove.ts";
-import { type ReceivedMessage, UnrecoverableError } from "../../client/index.ts";
+import { type SpanMqMessage, UnrecoverableError } from "../../client/index.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { regions } from "./network.ts";
@@ -10,7 +10,6 @@ const broker = "us";
 const dlq = "queue://ActiveMQ.DLQ";
 const discarding = { discarding: {} };
 const network = prepareNetwork({
-  edition: 2027,
   brokers: {
     us: {
       region: regions.us,
@@ -38,7 +37,7 @@ async function start() {
   const us = await app.connect();
   onTestFinished(() => us.close());
   const received: string[] = [];
-  const record = ({ text }: ReceivedMessage) => void received.push(text);
+  const record = ({ text }: SpanMqMessage) => void received.push(text);
   const findArn = (name: string) =>
     aws.cloud.queues.arns().find((arn) => arn.endsWith(`-us-q-${name}`)) ?? "";
   return {
@@ -139,7 +138,7 @@ test.for([{}, { prefetchSize: 1 }])(
     const { app, us, admin, received, record } = await start();
     async function startWorker() {
       const worker = await app.connect();
-      const handle = (message: ReceivedMessage) =>
+      const handle = (message: SpanMqMessage) =>
         message.text === "bad" ? new Promise<void>(() => {}) : record(message);
       await worker.consume("jobs", handle, { concurrency: 1, ...options });
       await worker.ready();

@@ -1,7 +1,7 @@
 import { ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { expect, it } from "vitest";
 import { connectSource } from "../../bridge/providers/aws/spanmq.ts";
-import { connect, type SpanMqConnection } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import { findOwnerRefusal } from "../../core/broker/control/clients/restriction.ts";
 import { approvalRows, connectionRows, durableRows } from "../../core/broker/state/rows.ts";
 import { connectionId } from "../../core/ids.ts";
@@ -38,7 +38,7 @@ const advisory = "topic://ActiveMQ.Advisory.Queue";
 const virtualQueue = "queue://Consumer.a.VirtualTopic.x";
 const ignore = () => {};
 
-type Open = (connection: SpanMqConnection, handler: () => void) => Promise<unknown>;
+type Open = (connection: Client, handler: () => void) => Promise<unknown>;
 const consume =
   (queue: string, options = {}): Open =>
   (connection, handler) =>

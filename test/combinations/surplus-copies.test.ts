@@ -15,7 +15,7 @@ const brokers = {
   us: { region: "us-east-1", queues: ["orders", "other"] },
   eu: { region: "eu-west-1", queues: ["orders"] },
 };
-const mutual = { edition: 2027, brokers, links: [{ link: "us <-> eu", standby: "sync" }] };
+const mutual = { brokers, links: [{ link: "us <-> eu", standby: "sync" }] };
 const withPolicy = (policy: object) => {
   const destinationPolicies = [{ destination: orders, standby: { broker: "eu" }, ...policy }];
   const us = { ...brokers.us, destinationPolicies };

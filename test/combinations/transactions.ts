@@ -1,6 +1,6 @@
 import type { Typed } from "rhea";
 import {
-  type Connection,
+  type Client,
   type Handler,
   type SendOptions,
   transact,
@@ -25,7 +25,7 @@ export function sendsWithTransact({ usesTransactions, producer, message }: Plan)
 export async function sendTwiceWithTransact(
   { plan }: World,
   broker: Broker,
-  connection: Connection,
+  connection: Client,
   { label, body, groupId, delayMs, timeToLive, deduplicationId }: Entry,
 ): Promise<string> {
   const options = { groupId, delayMs, timeToLive, deduplicationId } as SendOptions;
@@ -45,7 +45,7 @@ export async function sendTwiceWithTransact(
 export function createTransactionalHandler(
   { ledger }: World,
   broker: Broker,
-  connection: Connection,
+  connection: Client,
 ): Handler {
   const commit = transactional(
     async (message, tx) => {

@@ -17,7 +17,6 @@ const us = { region: "us-east-1" };
 const eu = { region: "eu-west-1" };
 const deployment = { restrictCommands: true, restrictConsumers: true };
 const mutual = {
-  edition: 2027,
   deployment,
   brokers: { us, eu },
   links: [{ link: "us <-> eu", standby: "sync" }],

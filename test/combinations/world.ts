@@ -1,4 +1,4 @@
-import { connect, type WorkerConnection } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { connectJms, type JmsClient } from "../gateway/jms/jms-client.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
@@ -46,7 +46,7 @@ export async function startWorld(plan: Plan) {
     listDenials: permissions.listDenials,
     hasSentDirectly: () => hasSentDirectly,
 
-    async connect(broker: Broker, options: { clientID?: string } = {}): Promise<WorkerConnection> {
+    async connect(broker: Broker, options: { clientID?: string } = {}): Promise<Client> {
       const connection = await connect({
         network: "shop",
         ...locate(broker),

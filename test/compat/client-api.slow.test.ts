@@ -4,15 +4,15 @@ import { afterAll, assert, beforeAll, expect, expectTypeOf, test, vi } from "vit
 import {
   type BrokerOptions,
   type BrowseOptions,
-  type Connection,
+  type Client,
   type ConnectOptions,
   type ConsumeOptions,
-  type Consumer,
   connect,
   type DynamoStoreOptions,
   dynamoStore,
   type Handler,
   type Identified,
+  type MessageConsumer,
   memoryStore,
   type Once,
   type OnceInLambdaOptions,
@@ -22,11 +22,11 @@ import {
   onceInLambda,
   type PropertyInput,
   type ReadyOptions,
-  type ReceivedMessage,
   SpanMqError,
+  type SpanMqMessage,
   type SubscribeOptions,
 } from "../../client/index.ts";
-import { type EmbeddedNetwork, type NetworkOptions, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, type NetworkOptions, startNetwork } from "../../local/network.ts";
 import { type Runtime, type RuntimeOptions, startRuntime } from "../../local/runtime.ts";
 import { account, physicalName, resourceArn, toLambdaRecord } from "./support/queues.ts";
 import { everyHeader } from "./support/write-scenario.ts";
@@ -38,9 +38,9 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const region = "us-east-1";
 const patience = { timeout: 120_000, interval: 200 };
 const progress: string[] = [];
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 let broker: BrokerOptions;
-let connection: Connection;
+let connection: Client;
 
 beforeAll(async () => {
   const us = { region, subscriptionGrace: 0, queues: ["orders", "held"], topics: ["prices"] };
@@ -94,14 +94,14 @@ test("startRuntime calls its hooks", async () => {
 test("a consumer receives every field of a message", async () => {
   const handler = vi.fn<Handler>();
   const options: ConsumeOptions = { priority: 1, prefetchSize: 2, selector: "kind = 'fx'" };
-  const consumer: Consumer = await connection.consume("queue://orders", handler, options);
+  const consumer: MessageConsumer = await connection.consume("queue://orders", handler, options);
   await connection.ready({ timeout: patience.timeout } satisfies ReadyOptions);
   const id = await connection.send("queue://orders", "hello", everyHeader);
   await vi.waitFor(() => expect(handler).toHaveBeenCalled(), patience);
   await consumer.close();
   const message = handler.mock.calls[0]?.[0];
   assert(message);
-  const expected: ReceivedMessage = {
+  const expected: SpanMqMessage = {
     id,
     destination: "queue://orders",
     text: "hello",

@@ -9,9 +9,8 @@ import {
   defineQueue,
   type Message,
   type RefusalHandler,
-  type Transaction,
   type TransactionalOptions,
-  type TransactionBuilder,
+  type TransactionContext,
   type TransactionHandler,
   type TransactOptions,
   type TransactResult,
@@ -58,10 +57,10 @@ test("a handler returns a send, which has no value", async () => {
 test("a unit test implements the transaction that it passes to a handler", async () => {
   const { connection, options } = setUp();
   const send = vi.fn<() => void>();
-  const own: Transaction = { write() {}, send, publish() {} };
-  const builder: TransactionBuilder = { ...own, send, publish() {}, onConditionFailed() {} };
+  const own: TransactionContext = { write() {}, send, publish() {} };
+  const builder: TransactionContext = { ...own, send, publish() {}, onConditionFailed() {} };
   const pay: TransactionHandler<unknown> = (_, tx) => tx.send("q", "m");
-  const order = (tx: TransactionBuilder): void => tx.send("q", "m");
+  const order = (tx: TransactionContext): void => tx.send("q", "m");
   pay({}, own);
   order(builder);
   expect(send).toHaveBeenCalledTimes(2);

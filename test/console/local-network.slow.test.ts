@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type Connection, connect } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { createDirectory, startCli } from "../cli/run-cli.ts";
 import { longWait } from "../support/eventually.ts";
@@ -32,7 +32,7 @@ const configuration: NetworkInput = {
 };
 const markup = '<img src="/x" onerror="document.title=1"><script>document.title=1</script>';
 const cwd = createDirectory({ "network.jsonc": configuration });
-const connections: Connection[] = [];
+const connections: Client[] = [];
 let local: { port: number; consoleUrl: string; environment: Record<string, string> };
 
 beforeAll(async () => {
@@ -178,7 +178,7 @@ test("operates a bridge from spanmq console, and reports when that command has e
   await page.getByText("The rates are unknown").waitFor();
 });
 
-async function open(broker: string, region: string): Promise<Connection> {
+async function open(broker: string, region: string): Promise<Client> {
   const connection = await connect({
     network: "shop",
     broker,

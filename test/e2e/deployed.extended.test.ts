@@ -123,7 +123,7 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
     const { lambda, dynamodb } = cloud.clientsFor(regions[broker]);
     const stored = await createDynamoStateStore({
       dynamo: dynamodb,
-      table: at(broker).brainTable,
+      table: at(broker).stateTable,
       now: Date.now,
     }).read("broker", "", "broker");
     const event = {

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
-import { type Connection, connect } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import { getBrokerAddresses } from "../../core/destination/addresses.ts";
 import { brokerId } from "../../core/ids.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { getPythonVersion, installPythonTool } from "../support/e2e/install.ts";
 import { eventually } from "../support/eventually.ts";
 import { sha256 } from "../support/hash.ts";
@@ -21,9 +21,9 @@ const hasPython = Boolean(process.env.CI || (await getPythonVersion()));
 
 describe.runIf(hasPython)("AWS's extended client for Python", () => {
   let python: string;
-  let network: EmbeddedNetwork;
-  let us: Connection;
-  let eu: Connection;
+  let network: LocalNetwork;
+  let us: Client;
+  let eu: Client;
   const at = (broker: Broker) => ({
     network: "extended",
     broker,

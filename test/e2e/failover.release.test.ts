@@ -17,7 +17,6 @@ import { stopBroker, stopEventSources } from "./deployed/outage.ts";
 const alarmTopic = `spanmq-${probeNetwork}-on-call`;
 const input: NetworkInput = {
   network,
-  edition: 2027,
   defaults: { queues: [{ name: "orders", entry: true }] },
   deployment: { memorySize: 512, standbyMemorySize: 512 },
   // The cleanup must be able to delete the brokers in the middle of a promotion.

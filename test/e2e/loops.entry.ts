@@ -1,11 +1,11 @@
 import middy from "@middy/core";
-import { type Connection, connect, spanmqMiddleware } from "../../client/index.ts";
+import { type Client, connect, workerMiddleware } from "../../client/index.ts";
 
-let connection: Connection | undefined;
+let connection: Client | undefined;
 
 /** A Lambda consumer. It schedules a job again until no rounds remain, and then sends its name. */
 export const handler = middy()
-  .use(spanmqMiddleware())
+  .use(workerMiddleware())
   .handler(async (event) => {
     connection ??= await connect();
     const { send } = connection;

@@ -43,7 +43,7 @@ async function deployShop(cloud: Cloud): Promise<void> {
     queues: [{ name: "orders", entry: true }],
     destinationPolicies: [{ destination: "queue://orders", redeliveryPolicy }],
   };
-  const input = { network: "shop", edition: 2027, brokers: { us } };
+  const input = { network: "shop", brokers: { us } };
   const network = parseNetworkOrThrow(input, cloud.account);
   const stack = new BrokerStack(app, "Us", { network, broker: "us" });
   const tries = new Queue(stack, "Tries", { queueName: "tries" });

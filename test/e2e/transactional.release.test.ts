@@ -6,7 +6,7 @@ import { App } from "aws-cdk-lib";
 import { AttributeType, Table } from "aws-cdk-lib/aws-dynamodb";
 import { AccountRootPrincipal, Role } from "aws-cdk-lib/aws-iam";
 import { expect, onTestFinished, test } from "vitest";
-import { connect, type ReceivedMessage, transactional } from "../../client/index.ts";
+import { connect, type SpanMqMessage, transactional } from "../../client/index.ts";
 import { AuditTable, BrokerStack } from "../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
 import { type Cloud, startMiniStackCloud } from "../support/e2e/cloud.ts";
@@ -65,7 +65,7 @@ test("a transactional handler needs only its grants, with IAM enforced", async (
   const connection = await connect({ ...broker, env, onProblem: (error) => problems.push(error) });
   onTestFinished(() => connection.close());
   const options = { table: "once", connection };
-  const bill = transactional(({ text }: ReceivedMessage, tx) => {
+  const bill = transactional(({ text }: SpanMqMessage, tx) => {
     const ExpressionAttributeValues = { ":amount": { N: text } };
     tx.write({
       Update: { ...account, UpdateExpression: "ADD balance :amount", ExpressionAttributeValues },
@@ -73,7 +73,7 @@ test("a transactional handler needs only its grants, with IAM enforced", async (
     tx.send("queue://invoices", "invoice");
     tx.publish("topic://paid", "paid");
   }, options);
-  const handled = Promise.withResolvers<ReceivedMessage>();
+  const handled = Promise.withResolvers<SpanMqMessage>();
   await connection.consume("queue://payments", (message) =>
     bill(message).then(() => handled.resolve(message), handled.reject),
   );
@@ -84,7 +84,7 @@ test("a transactional handler needs only its grants, with IAM enforced", async (
   expect([...cloud.takeDenials(), ...problems]).toEqual([]);
 
   // This shows that the emulator checks each write of a transaction.
-  const remove = transactional<ReceivedMessage>((_, tx) => tx.write({ Delete: account }), {
+  const remove = transactional<SpanMqMessage>((_, tx) => tx.write({ Delete: account }), {
     ...options,
     scope: "removal",
   });

@@ -10,8 +10,8 @@ import {
   SendMessageCommand,
 } from "@aws-sdk/client-sqs";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { connect, type ReceivedMessage } from "../../client/index.ts";
-import { type Clients, type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { connect, type SpanMqMessage } from "../../client/index.ts";
+import { type Clients, type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { createDirectory, runCli } from "../cli/run-cli.ts";
 import { eventually } from "../support/eventually.ts";
 import { unusedEndpoint } from "../support/unused-endpoint.ts";
@@ -64,7 +64,7 @@ test("three-regions: a message travels from us through eu to ap", async () => {
   const network = "global";
   await using us = await connect({ network, broker: "us", env: environmentFor("us-east-1") });
   await using ap = await connect({ network, broker: "ap", env: environmentFor("ap-southeast-1") });
-  const received: ReceivedMessage[] = [];
+  const received: SpanMqMessage[] = [];
   await us.send("queue://jobs", "hello");
   await ap.consume("queue://jobs", (message) => received.push(message));
   await eventually(() => received).toMatchObject([{ text: "hello", brokerPath: ["us", "eu"] }]);
@@ -157,7 +157,7 @@ test("lambda-consumer: the handler reports only the records that failed", async 
 });
 
 /** Starts a network with the options of `spanmq local`, and stops it after the test. */
-async function startForTest(file: string): Promise<EmbeddedNetwork> {
+async function startForTest(file: string): Promise<LocalNetwork> {
   const network = await startNetwork(file, { standIns: true, subscriptionGraceSeconds: 0 });
   onTestFinished(() => network.stop());
   return network;

@@ -8,7 +8,7 @@ import { connect } from "../../client/index.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { encodeDirect, encodeProducer } from "../../core/message/encode/encode.ts";
 import { toDirectId } from "../../core/message/formats/direct-id.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { getPythonVersion, installPythonTool } from "../support/e2e/install.ts";
 
 const hasPython = Boolean(process.env.CI || (await getPythonVersion()));
@@ -22,7 +22,7 @@ context = types.SimpleNamespace(get_remaining_time_in_millis=lambda: 30000)
 assert consumer.handler(json.loads(sys.argv[1]), context) == {"batchItemFailures": []}`;
 
 let python: string;
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 const getSqs = () => network.clientsFor(region).sqs;
 
 async function receive(count: number): Promise<Message[]> {

@@ -20,7 +20,7 @@ describe("function environment", () => {
   test("parses all variables", () => {
     const deployed = readEnvironment(env);
     expect(deployed).toMatchObject({ network: "net", broker: "us", timeoutSeconds: 60 });
-    expect(deployed.own.brainTable).toBe("spanmq-net-us-sys-brain");
+    expect(deployed.own.stateTable).toBe("spanmq-net-us-sys-brain");
   });
 
   test.for([

@@ -10,7 +10,6 @@ const toArn = (name: string): string => `arn:aws:sqs:us-east-1:${usAccount}:${na
 const network = parseNetworkOrThrow(
   {
     network: "shop",
-    edition: 2027,
     defaults: {
       queues: ["orders", "exempt"],
       topics: ["prices"],

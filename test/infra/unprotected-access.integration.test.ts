@@ -34,7 +34,6 @@ function listNoticed(text: string): string[] {
 beforeAll(() => {
   const input = {
     network: "shop",
-    edition: 2027,
     defaults: {
       queues: [{ name: "orders", entry: true }, { name: "metrics", entry: true }, "refunds"],
       topics: [{ name: "prices", entry: true }],

@@ -3,14 +3,14 @@
 import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import type { Role } from "aws-cdk-lib/aws-iam";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type Connection, connect } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { getLambdaPermissions } from "../../infra/access/applications.ts";
 import type { Topology } from "../../infra/config/topology.ts";
 import { grantConsumeByName, grantSendByName } from "../../infra/iam/destination-grants.ts";
 import { grantPermissions } from "../../infra/iam/grants.ts";
 import { grantOperate } from "../../infra/iam/operators.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { longWait } from "../support/eventually.ts";
 import { takeDenials } from "../support/iam/denials.ts";
 import { createSession, listRecordedAccesses } from "../support/iam/recorder.ts";
@@ -37,8 +37,8 @@ const file = {
 } satisfies NetworkInput;
 const large = "x".repeat(1_100_000);
 const multipart = "y".repeat(8 * 2 ** 20 + 1);
-let network: EmbeddedNetwork;
-let us: Connection;
+let network: LocalNetwork;
+let us: Client;
 
 beforeAll(async () => {
   network = await startNetwork(file);

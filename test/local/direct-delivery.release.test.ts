@@ -4,8 +4,8 @@ import { PublishCommand, SubscribeCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
-import { type Connection, connect } from "../../client/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type Client, connect } from "../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 
@@ -18,8 +18,8 @@ function topicArn(broker: keyof typeof regions) {
   return `arn:aws:sns:${regions[broker]}:000000000000:spanmq-net-${broker}-t-prices`;
 }
 
-let network: EmbeddedNetwork;
-let connection: Connection | undefined;
+let network: LocalNetwork;
+let connection: Client | undefined;
 beforeAll(async () => {
   const broker = { subscriptionGrace: 0 };
   network = await startNetwork({

@@ -4,13 +4,13 @@ import {
   type SendMessageCommandInput,
 } from "@aws-sdk/client-sqs";
 import { beforeAll, expect, test } from "vitest";
-import { connect, type ReceivedMessage } from "../../client/index.ts";
+import { connect, type SpanMqMessage } from "../../client/index.ts";
 import { maxIngressBytes } from "../../infra/constructs/queue.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { eventually } from "../support/eventually.ts";
 
-const received: ReceivedMessage[] = [];
-let network: EmbeddedNetwork;
+const received: SpanMqMessage[] = [];
+let network: LocalNetwork;
 
 beforeAll(async () => {
   const names = ["uploads", "jobs.fifo"];

@@ -8,7 +8,6 @@ import {
   dynamoStore,
   type Handler,
   type SpanMqMiddlewareOptions,
-  spanmqMiddleware,
   UnrecoverableError,
   workerMiddleware,
 } from "../../client/index.ts";
@@ -26,7 +25,7 @@ const allHandled = { retried: [], deadLetters: [] };
 
 function aFunction(handler: Handler, options: Partial<SpanMqMiddlewareOptions> = {}) {
   return middy()
-    .use(spanmqMiddleware({ env, onProblem: () => {}, ...options }))
+    .use(workerMiddleware({ env, onProblem: () => {}, ...options }))
     .handler((event) => event.consume(handler));
 }
 

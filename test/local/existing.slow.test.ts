@@ -20,19 +20,19 @@ import { createResourceManager } from "../../aws/destinations/resources.ts";
 import { findBroker } from "../../client/broker/lookup.ts";
 import {
   connect,
-  type ReceivedMessage,
-  type SpanMqEvent,
-  spanmqMiddleware,
+  type SpanMqMessage,
+  type WorkerEvent,
+  workerMiddleware,
 } from "../../client/index.ts";
 import type { PolledMessage } from "../../local/lambda/polled-queue.ts";
 import { toSqsEvent } from "../../local/lambda/sqs-event.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const brokers = ["us", "eu"] as const;
 type Broker = keyof typeof regions;
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 
 beforeAll(async () => {
   const consumers = ["queue://jobs", "topic://prices.fifo"].map((destination) => ({ destination }));
@@ -91,11 +91,11 @@ test("the middleware decodes the same message as the client", async () => {
   await using eu = await connect(getOptions("eu"));
   await us.send("queue://jobs", new Uint8Array([0, 255]), { properties: { n: 7n }, type: "job" });
   const event = toSqsEvent(await receive("eu", "my-jobs", 1, 0), getArn("sqs", "eu", "my-jobs"));
-  const seen: ReceivedMessage[] = [];
+  const seen: SpanMqMessage[] = [];
   const handler = middy()
-    .use(spanmqMiddleware(getOptions("eu")))
+    .use(workerMiddleware(getOptions("eu")))
     .handler(({ consume }) => consume((message) => seen.push(message)));
-  expect(await handler(event as SpanMqEvent, {} as Context)).toEqual({ batchItemFailures: [] });
+  expect(await handler(event as WorkerEvent, {} as Context)).toEqual({ batchItemFailures: [] });
   await eu.consume("queue://jobs", (message) => seen.push(message));
   await eventually(() => seen).toHaveLength(2);
   expect(seen[0]).toMatchObject({ brokerPath: ["us"], properties: { n: 7n } });

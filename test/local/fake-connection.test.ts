@@ -3,10 +3,10 @@ import * as z from "zod";
 import {
   type connect,
   type Handler,
+  type Message,
   memoryStore,
   once,
   UnrecoverableError,
-  type WorkerMessage,
 } from "../../client/index.ts";
 import {
   createFakeConnection,
@@ -129,7 +129,7 @@ describe("deliver", () => {
   test("lets a handler reply, and once skip a redelivery", async () => {
     const fake = await open();
     const { name: replyTo } = await fake.createTemporaryQueue();
-    const reply = (request: WorkerMessage) => fake.reply(request, "pong");
+    const reply = (request: Message) => fake.reply(request, "pong");
     await fake.consume("a", once(reply, { store: memoryStore(), handlerTimeout: 60_000 }));
     for (const deliveryCount of [1, 2])
       await fake.deliver("a", { id: "m", body: "ping", replyTo, deliveryCount });
@@ -170,7 +170,7 @@ describe("deliver", () => {
 
   test("follows pause, resume and the timeout of close", async () => {
     const fake = await open();
-    const handler = vi.fn((_: WorkerMessage) => new Promise(() => {}));
+    const handler = vi.fn((_: Message) => new Promise(() => {}));
     const worker = await fake.consume("a", handler);
     await worker.pause();
     expect(await fake.deliver("a", { body: "x" })).toEqual({ outcome: "skipped" });

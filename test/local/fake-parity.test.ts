@@ -2,17 +2,17 @@ import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createConnection } from "../../client/connection/connection.ts";
 import {
+  type Client,
   type SpanMqError,
   type SpanMqErrorCode,
   sweepOutbox,
   type TransactionContext,
   transact,
-  type WorkerConnection,
 } from "../../client/index.ts";
 import { createFakeConnection } from "../../local/fake/connection.ts";
 import { advance, FakeBroker, useFakeClock } from "../client/fake-broker.ts";
 
-type Call = (connection: WorkerConnection) => Promise<unknown>;
+type Call = (connection: Client) => Promise<unknown>;
 
 useFakeClock();
 

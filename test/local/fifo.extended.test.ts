@@ -6,7 +6,7 @@ import {
 } from "@aws-sdk/client-sqs";
 import { describe, expect, test, vi } from "vitest";
 import { countQueueMessages } from "../../aws/sqs/depths.ts";
-import type { Connection } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
 import { eventually, longWait } from "../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
@@ -45,7 +45,7 @@ function byGroup(texts: readonly string[]) {
 }
 
 /** Sends sequentially, to fix the order within each group. */
-async function sendAll(send: Connection["send"], destination: string): Promise<void> {
+async function sendAll(send: Client["send"], destination: string): Promise<void> {
   for (const text of messages) await send(destination, text, { groupId: text.slice(0, 1) });
 }
 

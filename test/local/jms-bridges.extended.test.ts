@@ -9,8 +9,8 @@ import {
 } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
-import { connect, type ReceivedMessage } from "../../client/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { connect, type SpanMqMessage } from "../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
 import { queueUrl } from "../support/queue-url.ts";
@@ -55,7 +55,7 @@ const mixedRoutes = {
 
 const archive = "arn:aws:sqs:eu-west-1:000000000000:archive";
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 beforeAll(async () => {
   const common = {
     maxBatchSize: 10,
@@ -210,7 +210,7 @@ describe("to a topic", () => {
       broker,
       env: network.environmentFor(region),
     });
-    const received: ReceivedMessage[] = [];
+    const received: SpanMqMessage[] = [];
     await connection.subscribe(`topic://${topic}`, (message) => received.push(message));
     await connection.ready();
     return {

@@ -2,8 +2,8 @@ import { createHash, randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import { createJmsBridge, spanMqSource, spanMqTarget } from "../../bridge/index.ts";
-import { type Connection, connect, type SpanMqMessage } from "../../client/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/index.ts";
+import { type Client, connect, type SpanMqMessage } from "../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { eventually, longWait } from "../support/eventually.ts";
 import { waitForIdleNetwork } from "../support/idle-network.ts";
 
@@ -13,10 +13,10 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 type Broker = keyof typeof regions;
 const queues = ["files", "files.fifo", "safe.async", "safe.sync"];
-const connections: Connection[] = [];
-let network: EmbeddedNetwork;
-let us: Connection;
-let eu: Connection;
+const connections: Client[] = [];
+let network: LocalNetwork;
+let us: Client;
+let eu: Client;
 
 function at(broker: Broker) {
   return { network: "large", broker, env: network.environmentFor(regions[broker]) };
@@ -69,7 +69,7 @@ function digest(body: string | Uint8Array): string {
 }
 
 /** Collects the digests of a destination's bodies. */
-async function collect(connection: Connection, destination: string): Promise<string[]> {
+async function collect(connection: Client, destination: string): Promise<string[]> {
   const digests: string[] = [];
   const handler = ({ bytes }: SpanMqMessage) => void digests.push(digest(bytes));
   if (destination.startsWith("topic://")) await connection.subscribe(destination, handler);

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import type { Clients } from "../../local/http/endpoints.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
@@ -20,7 +20,7 @@ const topicArn = `arn:aws:sns:us-east-1:000000000000:${prefix}t-late`;
 const keyPrefix = "arn:aws:kms:us-east-1:000000000000:key/00000000-0000-0000-0000-00000000000";
 const settings = { encryptionKey: `${keyPrefix}1`, tags: { team: "a" } };
 const polling = { timeout: 60_000 };
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 let clients: Clients;
 
 // Each test continues from the state that the previous one left.

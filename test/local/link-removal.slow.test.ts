@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/connect.ts";
 import { connect } from "../../client/connect.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { eventually } from "../support/eventually.ts";
 import { waitForIdleNetwork } from "../support/idle-network.ts";
@@ -33,7 +33,7 @@ function withLink(connector: object = {}) {
 
 const local = aNetwork({});
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 beforeAll(async () => {
   // The local runtime cannot update a stack. Create the link's queues at the start, and simulate
   // updates by invoking the deployment function.

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PublishCommand } from "@aws-sdk/client-sns";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Connection, SubscribeOptions } from "../../client/index.ts";
+import type { Client, SubscribeOptions } from "../../client/index.ts";
 import type { NetworkInput } from "../../infra/index.ts";
 import { currentCheckout } from "../compat/support/checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../compat/support/inbox.ts";
@@ -152,7 +152,7 @@ function deployRelease(releasedCheckout: string): Promise<Snapshot> {
 
 async function consume(
   network: SteppedNetwork,
-  connection: Connection,
+  connection: Client,
   broker: Broker,
   filter: SubscribeOptions,
 ): Promise<Inbox> {
@@ -166,11 +166,7 @@ async function consume(
   return inbox;
 }
 
-async function produce(
-  network: SteppedNetwork,
-  connection: Connection,
-  broker: Broker,
-): Promise<void> {
+async function produce(network: SteppedNetwork, connection: Client, broker: Broker): Promise<void> {
   const body = `client ${broker}`;
   await connection.send(`to.${peerOf[broker]}`, body, { properties });
   // Brokers that both support it send these as one pack.

@@ -1,16 +1,16 @@
 import { PublishCommand } from "@aws-sdk/client-sns";
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type Connection, connect, type ReceivedMessage } from "../../client/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type Client, connect, type SpanMqMessage } from "../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 
-let network: EmbeddedNetwork;
-let near: Connection;
-let far: Connection;
-const inboxes: Record<"queue" | "topic" | "bridged" | "legacy", ReceivedMessage[]> = {
+let network: LocalNetwork;
+let near: Client;
+let far: Client;
+const inboxes: Record<"queue" | "topic" | "bridged" | "legacy", SpanMqMessage[]> = {
   queue: [],
   topic: [],
   bridged: [],
@@ -61,7 +61,7 @@ afterAll(async () => {
 });
 
 async function expectBodies(
-  inbox: readonly ReceivedMessage[],
+  inbox: readonly SpanMqMessage[],
   bodies: readonly string[],
 ): Promise<void> {
   await expect

@@ -1,14 +1,14 @@
 import { ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { NetworkError } from "../../infra/config/network-error.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 import { queueUrl } from "../support/queue-url.ts";
 
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 
-let network: EmbeddedNetwork | undefined;
+let network: LocalNetwork | undefined;
 afterEach(() => network?.stop());
 
 function sockets() {

@@ -2,7 +2,7 @@ import { GetQueueAttributesCommand, SendMessageBatchCommand } from "@aws-sdk/cli
 import { afterEach, expect, test, vi } from "vitest";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import type { Endpoints } from "../../local/http/endpoints.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 import { getResourceKey, toCall } from "../support/hostile/call.ts";
 import { buildErrorResponse } from "../support/hostile/errors.ts";
@@ -11,7 +11,7 @@ import { forwardRequest, type Gateway, openGateway } from "../support/hostile/ga
 vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
 vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 
-let network: EmbeddedNetwork | undefined;
+let network: LocalNetwork | undefined;
 let gateway: Gateway | undefined;
 afterEach(async () => {
   await network?.stop();

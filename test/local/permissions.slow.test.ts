@@ -6,7 +6,7 @@ import { createSqsClients } from "../../aws/clients/clients.ts";
 import { readAwsSetup } from "../../aws/clients/setup.ts";
 import { createDestinationGuard } from "../../aws/destinations/guard.ts";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
-import { connect, type SpanMqConnection } from "../../client/index.ts";
+import { type Client, connect } from "../../client/index.ts";
 import { destinationRows } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
@@ -16,7 +16,7 @@ import {
   grantSendByName,
 } from "../../infra/iam/destination-grants.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { accountId } from "../../local/resources/resource-type.ts";
 import { runCli } from "../cli/run-cli.ts";
 import { eventually, longWait } from "../support/eventually.ts";
@@ -79,7 +79,7 @@ const configuration: NetworkInput = {
   ],
 };
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 beforeAll(async () => {
   network = await startNetwork(configuration, { subscriptionGraceSeconds: 0 });
   expect(await network.waitForRouting(120_000)).toEqual([]);
@@ -293,7 +293,7 @@ async function open(
   broker: Broker,
   grant: typeof grantSendByName,
   ...names: string[]
-): Promise<SpanMqConnection> {
+): Promise<Client> {
   const role = createApplicationRole(configuration, broker, (grantee, { local }) =>
     grant(grantee, local, names),
   );

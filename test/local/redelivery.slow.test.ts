@@ -7,9 +7,8 @@ import {
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import {
-  type Connection,
+  type Client,
   connect,
-  type ReceivedMessage,
   type SpanMqMessage,
   UnrecoverableError,
 } from "../../client/index.ts";
@@ -17,9 +16,9 @@ import { startNetwork } from "../../local/index.ts";
 
 const region = "us-east-1";
 const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 0 };
-const deadLetters: ReceivedMessage[] = [];
+const deadLetters: SpanMqMessage[] = [];
 let network: Awaited<ReturnType<typeof startNetwork>>;
-let client: Connection;
+let client: Client;
 
 beforeAll(async () => {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
@@ -66,7 +65,7 @@ function waitFor<T>(check: () => T | Promise<T>) {
   return vi.waitUntil(check, { timeout: 60_000, interval: 100 });
 }
 
-function findDeadLetter(destination: string): ReceivedMessage | undefined {
+function findDeadLetter(destination: string): SpanMqMessage | undefined {
   return deadLetters.find(({ originalDestination }) => originalDestination === destination);
 }
 
@@ -82,7 +81,7 @@ async function openQueue(name: string) {
 
 function createFailingHandler() {
   const counts: number[] = [];
-  function handler({ deliveryCount }: ReceivedMessage): never {
+  function handler({ deliveryCount }: SpanMqMessage): never {
     counts.push(deliveryCount);
     throw new Error("bad order");
   }
@@ -135,7 +134,7 @@ describe.concurrent("on the emulators", () => {
   test("a redrive reaches only the subscribers that failed", async () => {
     const received: string[] = [];
     function createHandler(name: string, failsOnce: boolean) {
-      return ({ destination, text, properties, deliveryCount }: ReceivedMessage) => {
+      return ({ destination, text, properties, deliveryCount }: SpanMqMessage) => {
         const entry = `${name} ${destination} ${text} ${JSON.stringify(properties)} ${deliveryCount}`;
         const fails = failsOnce && !received.includes(entry);
         received.push(entry);

@@ -2,7 +2,7 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { SpanMqConnection } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { currentCheckout } from "../compat/support/checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../compat/support/inbox.ts";
 import { configurePair } from "../compat/support/pair.ts";
@@ -41,7 +41,7 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a current producer and released cl
         for (const broker of brokers) await network.deploy(broker, "Create");
         await network.runFor(4);
         const producer = await network.connect("us", { checkout: currentCheckout });
-        const near = (await network.connect("us", { checkout: released })) as SpanMqConnection;
+        const near = (await network.connect("us", { checkout: released })) as Client;
         const far = await network.connect("eu", { checkout: released });
         const inbox: Inbox = {};
         await network.runDuring(far.consume("jobs", collectInto(inbox, "queue")));

@@ -10,7 +10,7 @@ import { GetParameterCommand } from "@aws-sdk/client-ssm";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { createDynamoStateStore } from "../../aws/dynamodb/state-store.ts";
 import { connect } from "../../client/connect.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../local/network.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { eventually } from "../support/eventually.ts";
 import { queueUrl } from "../support/queue-url.ts";
 
@@ -24,7 +24,7 @@ const brokerSettings = {
   eu: { region: regions.eu, subscriptionGrace: 0 },
 };
 
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 beforeAll(async () => {
   network = await startNetwork({
     network: "test",

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import {
-  type ReceivedMessage,
-  type SpanMqConnection,
+  type Client,
+  type SpanMqMessage,
   transactional,
   UnrecoverableError,
 } from "../../client/index.ts";
@@ -45,7 +45,7 @@ function runNetwork(version: Version | "current", run: (network: SteppedNetwork)
 }
 
 /** Counts commits and deliveries. With `failures`, the first deliveries fail after the commit. */
-function createWorker(connection: SpanMqConnection, scope: string, failures = 0) {
+function createWorker(connection: Client, scope: string, failures = 0) {
   const counts = { commits: 0, deliveries: 0 };
   const commit = transactional(
     () => {
@@ -57,7 +57,7 @@ function createWorker(connection: SpanMqConnection, scope: string, failures = 0)
       scope,
     },
   );
-  async function handle(message: ReceivedMessage): Promise<void> {
+  async function handle(message: SpanMqMessage): Promise<void> {
     await commit(message as never);
     counts.deliveries += 1;
     if (counts.deliveries <= failures) throw new UnrecoverableError("failed after the commit");
@@ -137,7 +137,7 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
       async function startWorker(name: string, checkout: string) {
         const connection = await network.connect("us", { checkout });
         const { transactional } = await importFrom(checkout, "client/index.ts");
-        const handle = transactional<ReceivedMessage>(
+        const handle = transactional<SpanMqMessage>(
           ({ id, destination }, tx) => {
             commits.push(`${name} ${id} ${destination}`);
             tx.send("jobs", "output");
@@ -145,7 +145,7 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
           { table: "once", connection, scope: "audit" },
         );
         return (id: string, topic: string) =>
-          handle({ id, destination: `topic://${topic}` } as ReceivedMessage);
+          handle({ id, destination: `topic://${topic}` } as SpanMqMessage);
       }
       const workers = [
         await startWorker("0.5", released),

@@ -1,4 +1,4 @@
-import { pickEdition } from "../support/edition.ts";
+import { pickBasePolicy } from "../support/base-policy.ts";
 import { createPicks } from "../support/histories/picks.ts";
 import { createSeededRandom } from "../support/hostile/random.ts";
 import { drawDepthLag } from "../support/memory/depth-lag.ts";
@@ -31,13 +31,13 @@ export function planRun(outage: OutageCase, seed: number) {
   const random = createSeededRandom(seed);
   const picks = createPicks((stream) => random(stream + describeCase(outage)));
   const { pick, chance, upTo } = picks;
-  const edition = pickEdition(picks);
+  const basePolicy = pickBasePolicy(picks);
   return {
     ...outage,
     seed,
-    edition,
+    basePolicy,
     /** Where SQS counts, only a network without a redelivery limit outlasts an outage. */
-    countsFailures: edition === 2027,
+    countsFailures: basePolicy === "default",
     mode: pick("mode", ["error", "hang"] as const),
     depthLag: drawDepthLag(upTo("lag", 1_000_000)),
     /** The flows alternate between `sync` and `async` standbys. This says which comes first. */

@@ -5,7 +5,7 @@ import type { Stack } from "../../local/template/template.ts";
 import { prepareNetwork } from "../combinations/enforced-account.ts";
 import { regions } from "../combinations/network.ts";
 import type { Broker } from "../combinations/plan.ts";
-import { withEdition } from "../support/edition.ts";
+import { withBasePolicy } from "../support/base-policy.ts";
 import type { Plan } from "./cases.ts";
 import {
   type Flow,
@@ -22,7 +22,7 @@ const stacksByModes = new Map<string, readonly Stack[]>();
 
 /** Returns the stacks of two linked brokers with default settings, for all flows. */
 export function getStacks(plan: Plan): readonly Stack[] {
-  const modes = [plan.edition, ...flows.map((flow) => getStandbyMode(flow, plan))].join();
+  const modes = [plan.basePolicy, ...flows.map((flow) => getStandbyMode(flow, plan))].join();
   const stacks = stacksByModes.get(modes) ?? synthesiseNetwork(plan);
   stacksByModes.set(modes, stacks);
   return stacks;
@@ -50,7 +50,7 @@ function synthesiseNetwork(plan: Plan): readonly Stack[] {
     jmsBridges: flows.flatMap(listBridges),
   };
   const handlers = [...listHandlers(plan, "us"), ...listHandlers(plan, "eu")];
-  return prepareNetwork(withEdition(input, plan.edition), handlers, depthLagSeconds).stacks;
+  return prepareNetwork(withBasePolicy(input, plan.basePolicy), handlers, depthLagSeconds).stacks;
 }
 
 function describeBroker(plan: Plan, broker: Broker): object {

@@ -1,4 +1,4 @@
-import type { SpanMqConnection } from "../../client/index.ts";
+import type { Client } from "../../client/index.ts";
 import { minuteMs } from "./cases.ts";
 import { type Flow, flows, hasReceiver, isFifo } from "./flows.ts";
 import { type SentMessage, toBody } from "./ledger.ts";
@@ -14,7 +14,7 @@ export async function startProducers({ connect, ledger, plan }: World): Promise<
   const busyFifoFlows = new Set<Flow>();
   let round = 0;
 
-  async function send(connection: SpanMqConnection, message: SentMessage): Promise<void> {
+  async function send(connection: Client, message: SentMessage): Promise<void> {
     const { flow } = message;
     const destination = flow.bridgedFrom ?? flow.destination;
     if (hasReceiver(flow, "replier")) {

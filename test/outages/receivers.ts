@@ -1,4 +1,4 @@
-import type { Handler, SpanMqConnection } from "../../client/index.ts";
+import type { Client, Handler } from "../../client/index.ts";
 import { buildArn } from "../../local/resources/resource-type.ts";
 import { getAddresses, regions } from "../combinations/network.ts";
 import { pollQueue } from "../combinations/plain-sdk.ts";
@@ -44,7 +44,7 @@ export async function startApplication(
 }
 
 function startClient(
-  connection: SpanMqConnection,
+  connection: Client,
   flow: Flow,
   { kind, at }: Receiver,
   handler: Handler,

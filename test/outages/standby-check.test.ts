@@ -22,7 +22,6 @@ const toFunctionName = (queue: string) => queue.replace(".", "-");
 
 const network = prepareNetwork(
   {
-    edition: 2027,
     defaults: { queues },
     brokers: {
       us: {

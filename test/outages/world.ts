@@ -1,11 +1,6 @@
 import middy from "@middy/core";
 import { onTestFinished } from "vitest";
-import {
-  connect,
-  type SpanMqConnection,
-  type SpanMqEvent,
-  spanmqMiddleware,
-} from "../../client/index.ts";
+import { type Client, connect, type WorkerEvent, workerMiddleware } from "../../client/index.ts";
 import type { Handler } from "../../local/lambda/functions.ts";
 import type { HandlerModule } from "../../local/resources/resource-type.ts";
 import { brokers, regions } from "../combinations/network.ts";
@@ -28,7 +23,7 @@ export async function startWorld(plan: Plan) {
   const permissions = watchPermissions(stacks);
   onTestFinished(seedRandomness(plan.seed));
   const ledger = new Ledger();
-  const connections: SpanMqConnection[] = [];
+  const connections: Client[] = [];
   const aws = await startVirtualNetwork(stacks, {
     applications: createLambdaConsumers(ledger),
     queues: flows.filter((flow) => hasReceiver(flow, "bridge")).map(getBridgeTargetArn),
@@ -49,7 +44,7 @@ export async function startWorld(plan: Plan) {
     /** Each command of an operator has a new connection. */
     connectAdmin: aws.connectAdmin,
 
-    async connect(broker: Broker): Promise<SpanMqConnection> {
+    async connect(broker: Broker): Promise<Client> {
       const connection = await connect({
         network: "shop",
         ...aws.locate(broker),
@@ -77,8 +72,8 @@ function onProblem({ message }: Error): void {
 function createLambdaConsumers(ledger: Ledger): Record<string, HandlerModule> {
   const createModule = (receiver: Receiver, broker: Broker): HandlerModule => ({
     create: (env) =>
-      middy<SpanMqEvent>()
-        .use(spanmqMiddleware({ env, onProblem }))
+      middy<WorkerEvent>()
+        .use(workerMiddleware({ env, onProblem }))
         .handler((event) =>
           event.consume(({ text }) => ledger.handle(receiver, broker, text)),
         ) as unknown as Handler,

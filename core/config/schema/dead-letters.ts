@@ -9,11 +9,8 @@ const commonKeys = {
     .default(true)
     .describe("If false, count and drop expired messages."),
   processNonPersistent: booleanSchema()
-    .default(false)
-    .describe(
-      "If false, drop `NON_PERSISTENT` messages. Default: `true` with edition 2027, " +
-        "otherwise `false`.",
-    ),
+    .default(true)
+    .describe("If false, drop `NON_PERSISTENT` messages."),
   expiration: integerSchema("must be a whole number of milliseconds, 0 or more", 0)
     .default(0)
     .describe("Milliseconds until a dead letter is dropped. 0 is never."),

@@ -20,7 +20,7 @@ let opened = 0;
 
 const openTables: OpenPeerDemand = async () => {
   const where = createAddressResolver(buildAddressConfig(us, `n${++opened}`), sha256);
-  const table = where.brokerOf(eu)?.brainTable ?? "";
+  const table = where.brokerOf(eu)?.stateTable ?? "";
   const dynamo = emulatedDynamo(emulators());
   await createStateTable(dynamo, table);
   return {

@@ -1,7 +1,7 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { describe, expect, test } from "vitest";
 import { toRowKey } from "../../../aws/dynamodb/rows.ts";
-import { brokerFeatures } from "../../../core/broker/features.ts";
+import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import { brokerRow, brokerSummaryRow } from "../../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { DestinationRecord } from "../../../core/model/records.ts";

@@ -82,7 +82,7 @@ runWithFaults({ under: ["throttling", "lost-responses"] }, (layer) => {
   let opened = 0;
   peerDemandContract("DynamoDB", async () => {
     const where = createAddressResolver(buildAddressConfig(us, `n${++opened}`), sha256);
-    const table = where.brokerOf(eu)?.brainTable ?? "";
+    const table = where.brokerOf(eu)?.stateTable ?? "";
     const dynamo = emulatedDynamo(emulators());
     await createStateTable(emulatedDynamo(emulators().direct), table);
     const peers = createPeerDemandReader(

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, test } from "vitest";
-import type { SpanMqGateway } from "../../../gateway/index.ts";
-import type { EmbeddedNetwork } from "../../../local/network.ts";
+import type { Gateway } from "../../../gateway/index.ts";
+import type { LocalNetwork } from "../../../local/network.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
 import { login, readServerIdentity } from "./java.ts";
 import type { JmsMessage } from "./jms-client.ts";
@@ -25,10 +25,10 @@ const limitedQueues = {
  * because client 5 lacks the `jakarta.jms` exceptions that this broker names.
  */
 export function testOpenWireClient(version: 5 | 6): void {
-  let network: EmbeddedNetwork;
-  let gateway: SpanMqGateway;
-  let other: SpanMqGateway;
-  let secured: SpanMqGateway;
+  let network: LocalNetwork;
+  let gateway: Gateway;
+  let other: Gateway;
+  let secured: Gateway;
   let activeMq: Awaited<ReturnType<typeof startActiveMq>> | undefined;
   let client: ScenarioRunner;
 

@@ -1,6 +1,6 @@
 import { vi } from "vitest";
-import { createGateway, type GatewayOptions, type SpanMqGateway } from "../../../gateway/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../../local/network.ts";
+import { createGateway, type Gateway, type GatewayOptions } from "../../../gateway/index.ts";
+import { type LocalNetwork, startNetwork } from "../../../local/network.ts";
 import { findFreePort } from "./broker.ts";
 import { keyStoreFile, login, quickStartFlags, startJava } from "./java.ts";
 
@@ -44,7 +44,7 @@ export async function startActiveMq(peerUrl?: string) {
 }
 
 /** Starts the network `shop` with the one broker `us`, which creates every destination. */
-export function startOneRegion(broker: object = {}): Promise<EmbeddedNetwork> {
+export function startOneRegion(broker: object = {}): Promise<LocalNetwork> {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
   const autoCreateDestinations = ["queue://>", "topic://>"];
@@ -53,9 +53,9 @@ export function startOneRegion(broker: object = {}): Promise<EmbeddedNetwork> {
 }
 
 export function startOpenWireGateway(
-  network: EmbeddedNetwork,
+  network: LocalNetwork,
   options: Partial<GatewayOptions> = {},
-): Promise<SpanMqGateway> {
+): Promise<Gateway> {
   const region = options.region ?? "us-east-1";
   return createGateway({
     network: "shop",

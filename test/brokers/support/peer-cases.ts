@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import type { SpanMqGateway } from "../../../gateway/index.ts";
+import type { Gateway } from "../../../gateway/index.ts";
 import {
   createTexts,
   expectOnce,
@@ -299,7 +299,7 @@ export const otherCases: Cases = {
   },
 };
 
-export function readCounters(gateway: SpanMqGateway, connector = "main") {
+export function readCounters(gateway: Gateway, connector = "main") {
   return gateway.getStatus().peers?.[`dc1/${connector}`] ?? expect.unreachable("no such peer");
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
-import { type Connection, connect } from "../../../client/index.ts";
+import { type Client, connect } from "../../../client/index.ts";
 import type { GatewayOptions } from "../../../gateway/index.ts";
 import { type NetworkOptions, startNetwork } from "../../../local/network.ts";
 import { keyStoreFile, login, prepareOldPeer, quickStartFlags, startJava } from "./java.ts";
@@ -104,7 +104,7 @@ export async function startPeerNetwork(
   });
   const admin = await connectAdmin(at("us"));
 
-  async function open(broker: "us" | "eu", clientID?: string): Promise<Connection> {
+  async function open(broker: "us" | "eu", clientID?: string): Promise<Client> {
     const connection = await connect({
       ...at(broker),
       ...(clientID && { clientID }),

@@ -1,11 +1,6 @@
 import { vi } from "vitest";
-import { type Connection, connect } from "../../../client/index.ts";
-import {
-  type EmbeddedNetwork,
-  type LocalNetwork,
-  type NetworkOptions,
-  startNetwork,
-} from "../../../local/network.ts";
+import { type Client, connect } from "../../../client/index.ts";
+import { type LocalNetwork, type NetworkOptions, startNetwork } from "../../../local/network.ts";
 
 export const regions = { us: "us-east-1", eu: "eu-west-1" } as const;
 
@@ -23,6 +18,6 @@ export function startTwoRegions(options: NetworkOptions = {}): Promise<LocalNetw
   );
 }
 
-export function connectTo(network: EmbeddedNetwork, broker: "us" | "eu"): Promise<Connection> {
+export function connectTo(network: LocalNetwork, broker: "us" | "eu"): Promise<Client> {
   return connect({ network: "shop", broker, env: network.environmentFor(regions[broker]) });
 }

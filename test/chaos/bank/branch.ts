@@ -2,11 +2,11 @@ import type { TransactWriteItem } from "@aws-sdk/client-dynamodb";
 import type { CommitStore } from "../../../client/connection/commit-store.ts";
 import { exposeHost, type TransactionHost } from "../../../client/connection/transaction-host.ts";
 import {
-  type Connection,
+  type Client,
   type SendOptions,
   type SpanMqMessage,
   sweepOutbox,
-  type TransactionBuilder,
+  type TransactionContext,
   type TransactResult,
   transact,
   transactional,
@@ -42,7 +42,7 @@ interface World {
 export function createBranch(
   { net, injector, kind }: World,
   at: string,
-  handler: (text: string, tx: TransactionBuilder) => void,
+  handler: (text: string, tx: TransactionContext) => void,
 ) {
   const balances = new Map<string, number>();
   const unfunded = new Set<string>();
@@ -99,7 +99,7 @@ export function createBranch(
     };
     const send = (name: string, text: string, options: SendOptions = {}) =>
       call("output", () => sendToIngress(name, text, options));
-    const connection = { send, publish: send, ...exposeHost(host) } as unknown as Connection;
+    const connection = { send, publish: send, ...exposeHost(host) } as unknown as Client;
     return { call, host, connection };
   }
 

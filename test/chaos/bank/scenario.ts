@@ -1,6 +1,6 @@
 import type { TransactResult } from "../../../client/index.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createFaultInjector } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -68,7 +68,7 @@ async function runTransfers(seed: number, kind: HandlerKind): Promise<BankRun> {
   const method = isTopic ? "publish" : "send";
   const declared = { queues: credits.endsWith(".fifo") ? ["credits.fifo"] : [] };
   const net = await simulate(networkOf(pair, {}, { brokers: { a: declared, b: declared } }), {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     ...drawDepthLag(seed),
     disturbance: faults,
     conditionsAffectSns: true,

@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { type DepthLag, drawDepthLag } from "../../support/memory/depth-lag.ts";
 import type { ConsumerOptions, SimulatedClient } from "../../support/simulator/client.ts";
@@ -78,7 +78,7 @@ export async function runHandoverScenario(
       ? pick("lateness", ["arrives", "comes late"] as const)
       : "arrives";
   const net = await simulate(configure(ways, ids, cell), {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     ...lag,
     disturbance: wrapFaults({ ...permitDeletedQueueRepeats(faults, ledger), getEventOutcome }, now),
   });

@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import type { Disturbance } from "../../support/simulator/disturbance.ts";
@@ -27,7 +27,10 @@ export async function runNetworkScenario(
   seed: number,
   wrapFaults: FaultWrapper = (disturbance) => disturbance,
   lag: DepthLag = {},
-  { edition, hasBatchClaimFaults } = { edition: drawEdition(seed), hasBatchClaimFaults: true },
+  { basePolicy, hasBatchClaimFaults } = {
+    basePolicy: drawBasePolicy(seed),
+    hasBatchClaimFaults: true,
+  },
 ): Promise<ScenarioResult> {
   const draw = createSeededRandom(seed);
   const injector = createCellFaultInjector(draw);
@@ -44,7 +47,7 @@ export async function runNetworkScenario(
     now,
   );
   const net = await simulate(setup.configuration(), {
-    edition,
+    basePolicy,
     ...lag,
     disturbance: faults,
     conditionsAffectSns: true,

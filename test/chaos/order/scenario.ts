@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createPicks } from "../../support/histories/picks.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -66,7 +66,7 @@ export async function runOrderScenario(
   const faults = setup.standby ? permitRetriesAfterMoves(injected, ledger) : injected;
   const lag = drawDepthLag(seed);
   const net = await simulate(setup.configure(0), {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     disturbance: trace ? withTracing(faults, now, trace) : faults,
     maxStepsAtOnce: 5_000,
     startupMs: minute,

@@ -1,7 +1,7 @@
 import { GetQueueUrlCommand, ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { describe, expect, test } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
-import { type Connection, UnrecoverableError } from "../../../client/index.ts";
+import { type Client, UnrecoverableError } from "../../../client/index.ts";
 import { eventually, longWait } from "../../support/eventually.ts";
 import { runsReleaseTests } from "../../support/release-only.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
@@ -26,7 +26,7 @@ function connectAsBilling(broker: string) {
 }
 
 /** Opens a durable subscription and collects its message bodies in `texts`. */
-async function subscribe(connection: Connection, topic: string, subscriptionName: string) {
+async function subscribe(connection: Client, topic: string, subscriptionName: string) {
   const texts: string[] = [];
   const subscriber = await connection.subscribeDurable(
     topic,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
 
@@ -13,8 +13,8 @@ test("dead-letters an expired message without running the handler", async () => 
   await eventually(() => Date.now() > expiredAt).toBe(true);
 
   const handled: string[] = [];
-  await eu.consume("queue://jobs", ({ text }: ReceivedMessage) => handled.push(text ?? ""));
-  const deadLetters: ReceivedMessage[] = [];
+  await eu.consume("queue://jobs", ({ text }: SpanMqMessage) => handled.push(text ?? ""));
+  const deadLetters: SpanMqMessage[] = [];
   await eu.consume("queue://ActiveMQ.DLQ", (message) => deadLetters.push(message));
 
   await eventually(() => deadLetters.map(({ text }) => text)).toEqual(["too late"]);

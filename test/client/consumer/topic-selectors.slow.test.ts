@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Connection, SubscribeOptions } from "../../../client/index.ts";
+import type { Client, SubscribeOptions } from "../../../client/index.ts";
 import { eventually, longWait } from "../../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../../support/idle-network.ts";
 import { twoRegions, useNetwork } from "../test-network.ts";
@@ -9,7 +9,7 @@ const { connectTo, running } = useNetwork(
 );
 
 /** Subscribes. `texts` returns the bodies received so far, sorted. */
-async function listen(connection: Connection, topic: string, options: SubscribeOptions) {
+async function listen(connection: Client, topic: string, options: SubscribeOptions) {
   const received: string[] = [];
   const consumer = await connection.subscribe(
     topic,
@@ -21,7 +21,7 @@ async function listen(connection: Connection, topic: string, options: SubscribeO
 
 const sizes = [1, 2, 3];
 
-async function publishAll(connection: Connection, topic: string): Promise<void> {
+async function publishAll(connection: Client, topic: string): Promise<void> {
   for (const kind of ["x", "y"])
     for (const size of sizes)
       await connection.publish(topic, `${kind}${size}`, { properties: { kind, size } });

@@ -2,7 +2,7 @@ import { ListSubscriptionsByTopicCommand } from "@aws-sdk/client-sns";
 import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
 import { describe, expect, test, vi } from "vitest";
 import { createDynamoStateStore } from "../../../aws/dynamodb/state-store.ts";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import { longWait } from "../../support/eventually.ts";
 import { twoRegions, useEmulatedNetwork } from "../test-network.ts";
 
@@ -68,7 +68,7 @@ describe.concurrent("closing", () => {
     const [us, eu] = [await connectTo("us"), await connectTo("eu")];
     const hold = Promise.withResolvers<void>();
     const localBodies: string[] = [];
-    const handler = async ({ text }: ReceivedMessage): Promise<void> => {
+    const handler = async ({ text }: SpanMqMessage): Promise<void> => {
       localBodies.push(text);
       await hold.promise;
     };

@@ -5,7 +5,6 @@ import { expectTypeOf } from "vitest";
 import { z } from "zod";
 import {
   type Client,
-  type Connection,
   connect,
   defineQueue,
   defineTopic,
@@ -13,10 +12,9 @@ import {
   type MessageConsumer,
   memoryStore,
   once,
-  type Transaction,
+  type TransactionContext,
   transact,
   transactional,
-  type WorkerConnection,
   workerMiddleware,
 } from "../../../client/index.ts";
 import type { Broker, BrokerStack, IBroker } from "../../../infra/index.ts";
@@ -137,10 +135,10 @@ broker.grantSend(role, orders, paid, "other");
 broker.queue(paid);
 
 // Released interfaces take only names, so that their implementations receive only names.
-expectTypeOf<Parameters<Connection["send"]>[0]>().toEqualTypeOf<string>();
+expectTypeOf<Parameters<Client["send"]>[0]>().toEqualTypeOf<string>();
 // @ts-expect-error
-await (client as WorkerConnection).consume(orders, handleAny);
+await (client as Client).consume(orders, handleAny);
 // @ts-expect-error
-await transact((tx: Transaction) => tx.send(orders, order), outbox);
+await transact((tx: TransactionContext) => tx.send(orders, order), outbox);
 // @ts-expect-error
 (broker as IBroker).grantSend(role, orders);

@@ -1,11 +1,11 @@
 import rhea from "rhea";
 import { describe, test, vi } from "vitest";
 import {
-  type Connection,
+  type Client,
   type ConsumeOptions,
   connect,
-  type ReceivedMessage,
   type SpanMqError,
+  type SpanMqMessage,
 } from "../../../client/index.ts";
 import { createGateway } from "../../../gateway/index.ts";
 import { connectJms, settle } from "../../gateway/jms/jms-client.ts";
@@ -40,14 +40,14 @@ const { connectTo, env } = useEmulatedNetwork(
   [],
 );
 
-async function collect(connection: Connection, queue: string, options?: ConsumeOptions) {
-  const messages: ReceivedMessage[] = [];
+async function collect(connection: Client, queue: string, options?: ConsumeOptions) {
+  const messages: SpanMqMessage[] = [];
   const consumer = await connection.consume(queue, (each) => void messages.push(each), options);
   await connection.ready();
   return { messages, consumer, texts: () => messages.map(({ text }) => text) };
 }
 
-async function sendAll(connection: Connection, queue: string, texts: readonly string[]) {
+async function sendAll(connection: Client, queue: string, texts: readonly string[]) {
   for (const text of texts) await connection.send(queue, text, { groupId: "group" });
 }
 
@@ -55,11 +55,11 @@ function waitFor(check: () => unknown): Promise<unknown> {
   return vi.waitFor(check, longWait);
 }
 
-const deadLetters: ReceivedMessage[] = [];
+const deadLetters: SpanMqMessage[] = [];
 let deadLetterConsumer: Promise<unknown> | undefined;
 
 /** A queue keeps its messages, so this does not wait for `ready()` behind the other tests' events. */
-async function findDeadLetter(id: string): Promise<ReceivedMessage> {
+async function findDeadLetter(id: string): Promise<SpanMqMessage> {
   deadLetterConsumer ??= connectTo("us").then((us) =>
     us.consume("ActiveMQ.DLQ", (message) => void deadLetters.push(message)),
   );

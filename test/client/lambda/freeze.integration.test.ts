@@ -33,7 +33,6 @@ export const handler = {
 
 const network: NetworkInput = {
   network: "test",
-  edition: 2027,
   brokers: { test: { region: "us-east-1" } },
 };
 const bundle = await bundleFunction(source);

@@ -1,7 +1,7 @@
 import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
 import { Grant } from "aws-cdk-lib/aws-iam";
 import { expect, test } from "vitest";
-import { dynamoStore, once, type ReceivedMessage } from "../../../client/index.ts";
+import { dynamoStore, once, type SpanMqMessage } from "../../../client/index.ts";
 import { getOnceKey } from "../../../core/delivery/claim-keys.ts";
 import { auditActions } from "../../../infra/constructs/audit-table.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -38,7 +38,7 @@ test("a consumer with once handles new messages and expired claims, and skips du
 
   /** Claims a copy of the message as another consumer, just before this consumer handles it. */
   const done = new Set<string>();
-  const simulateOtherConsumer = async ({ id, text }: ReceivedMessage, now: number) => {
+  const simulateOtherConsumer = async ({ id, text }: SpanMqMessage, now: number) => {
     if (text === "free" || done.has(id)) return;
     done.add(id);
     const claim = {
@@ -51,7 +51,7 @@ test("a consumer with once handles new messages and expired claims, and skips du
     if (text === "done") await store.settle([claim], now);
   };
   const handled: string[] = [];
-  const handle = ({ text, redelivered }: ReceivedMessage) =>
+  const handle = ({ text, redelivered }: SpanMqMessage) =>
     handled.push(redelivered ? `${text}, again` : text);
   // The reorder fault needs a batch, so the messages wait in a backlog first.
   for (const text of ["done", "dead", "free"]) await us.send("jobs", text);

@@ -5,8 +5,8 @@ import {
   type Once,
   type OnceStore,
   once,
-  type ReceivedMessage,
   SpanMqError,
+  type SpanMqMessage,
 } from "../../../client/index.ts";
 import { toReceivedMessage } from "../../../client/message/received.ts";
 import { aMessage } from "../../support/a-message.ts";
@@ -214,7 +214,7 @@ describe("once", () => {
   });
 
   test("keeps the handler's return type", () => {
-    const handle = once(async ({ text }: ReceivedMessage) => text.length, {
+    const handle = once(async ({ text }: SpanMqMessage) => text.length, {
       store: memoryStore(),
       handlerTimeout,
     });

@@ -5,7 +5,7 @@ import {
   SendMessageCommand,
 } from "@aws-sdk/client-sqs";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import type { Connection, ReceivedMessage } from "../../../client/index.ts";
+import type { Client, SpanMqMessage } from "../../../client/index.ts";
 import { longWait } from "../../support/eventually.ts";
 import { twoRegions, useEmulatedNetwork } from "../test-network.ts";
 
@@ -25,7 +25,7 @@ const consumed = [
 ];
 /** The length of the first message of each destination that eu consumes. */
 const receivedSizes = new Map<string, Promise<number>>();
-let us: Connection;
+let us: Client;
 
 // The brokers and emulators share this thread. If the tests started their own consumers, control
 // would have to start the links and serve all of them at once, within the client's timeout.
@@ -36,7 +36,7 @@ beforeAll(async () => {
   for (const destination of consumed) {
     const { promise: size, resolve } = Promise.withResolvers<number>();
     receivedSizes.set(destination, size);
-    const handler = ({ text }: ReceivedMessage) => resolve(text.length);
+    const handler = ({ text }: SpanMqMessage) => resolve(text.length);
     await (destination.startsWith("topic")
       ? eu.subscribe(destination, handler)
       : eu.consume(destination, handler));

@@ -31,7 +31,6 @@ export async function handler(event, context) {
 const standbyRegion = "eu-west-1";
 const network: NetworkInput = {
   network: "test",
-  edition: 2027,
   defaults: { queues: ["jobs"] },
   brokers: { test: { region: "us-east-1" }, eu: { region: standbyRegion } },
   links: [{ link: "test <-> eu", standby: "sync" }],

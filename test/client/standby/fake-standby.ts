@@ -4,7 +4,7 @@ import { createConnection } from "../../../client/connection/connection.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
 import type { WatchStandby } from "../../../client/standby/standby-watch.ts";
 import { BrokerWatch } from "../../../client/watch/broker-watch.ts";
-import { brokerFeatures } from "../../../core/broker/features.ts";
+import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { brokerId } from "../../../core/ids.ts";
 import type { StandbyPolicy } from "../../../core/policy/policy.ts";

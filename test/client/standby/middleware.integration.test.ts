@@ -2,12 +2,7 @@ import middy from "@middy/core";
 import type { Context } from "aws-lambda";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { createAddressResolver } from "../../../aws/addresses.ts";
-import {
-  type Handler,
-  type SpanMqEvent,
-  spanmqMiddleware,
-  workerMiddleware,
-} from "../../../client/index.ts";
+import { type Handler, type WorkerEvent, workerMiddleware } from "../../../client/index.ts";
 import { aBrokerConfig } from "../../support/broker-config.ts";
 import { sha256 } from "../../support/hash.ts";
 import { networkOf, pair } from "../../support/simulator/topologies.ts";
@@ -86,7 +81,7 @@ test("returns standard records to a demoted broker, and fails FIFO records", asy
   expect(await createFunction(undefined, handler)(eventOf("a1"), context)).toEqual(failures());
   expect(send.mock.calls).toMatchObject([[{ input: { MessageBody: "a1" } }]]);
   const Records = ["a1", "a2"].map((id) => aRecord(id, `${queueArn}.fifo`));
-  expect(await createFunction(undefined, handler)({ Records } as SpanMqEvent, context)).toEqual(
+  expect(await createFunction(undefined, handler)({ Records } as WorkerEvent, context)).toEqual(
     failures("a1", "a2"),
   );
   expect([handler.mock.calls, standby.receipts]).toEqual([[], []]);
@@ -100,7 +95,7 @@ test("holds no record in its queue if the function leaves the counting to SQS", 
   expect(await consume(eventOf("a1"), context)).toEqual(failures());
   expect(send.mock.calls).toMatchObject([[{ input: { MessageBody: "a1" } }]]);
   const Records = [aRecord("a2", `${queueArn}.fifo`)];
-  expect(await consume({ Records } as SpanMqEvent, context)).toEqual(failures());
+  expect(await consume({ Records } as WorkerEvent, context)).toEqual(failures());
   expect(handler.mock.calls.map(([{ text }]) => text)).toEqual(["a2"]);
 });
 
@@ -108,8 +103,8 @@ test("holds no record in its queue if the function leaves the counting to SQS", 
 function createFunction(outer: middy.MiddlewareObj = { before() {} }, handler: Handler = failOnA2) {
   return middy()
     .use(outer)
-    .use(spanmqMiddleware({ network: "test", broker: "a" }))
-    .handler((event) => (event as SpanMqEvent).consume(handler));
+    .use(workerMiddleware({ network: "test", broker: "a" }))
+    .handler((event) => (event as WorkerEvent).consume(handler));
 }
 
 function failOnA2({ text }: { text: string }): void {
@@ -117,7 +112,7 @@ function failOnA2({ text }: { text: string }): void {
 }
 
 function eventOf(...ids: string[]) {
-  return { Records: ids.map((id) => aRecord(id, queueArn)) } as SpanMqEvent;
+  return { Records: ids.map((id) => aRecord(id, queueArn)) } as WorkerEvent;
 }
 
 function aRecord(id: string, eventSourceARN: string): object {

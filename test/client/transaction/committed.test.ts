@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { sleep } from "../../../client/async/waiting.ts";
 import { exposeHost } from "../../../client/connection/transaction-host.ts";
-import { spanmqMiddleware, type Transaction, transactional } from "../../../client/index.ts";
+import { type TransactionContext, transactional, workerMiddleware } from "../../../client/index.ts";
 import { findTestBroker, type TestBroker } from "../../../client/lambda/test-broker.ts";
 import { redeliverySchema } from "../../../core/config/schema/redelivery.ts";
 import { createQueueEvent } from "../../../local/events/builders.ts";
@@ -14,7 +14,7 @@ useFakeClock();
 
 const put = { Put: { TableName: "accounts", Item: { id: { S: "a" } } } };
 
-function pay(_message: unknown, tx: Transaction): void {
+function pay(_message: unknown, tx: TransactionContext): void {
   tx.write(put);
   tx.send("queue://invoices", "invoice");
 }
@@ -145,7 +145,7 @@ test.for([
       onProblem: () => {},
     });
     const lambda = middy()
-      .use(spanmqMiddleware())
+      .use(workerMiddleware())
       .handler((event) => event.consume(handler));
     expect(await lambda(event as never, {} as never)).toMatchObject({
       batchItemFailures: { length: failures },

@@ -5,8 +5,7 @@ import { createConnection } from "../../../client/connection/connection.ts";
 import {
   connect,
   type SpanMqMessage,
-  type Transaction,
-  type TransactionBuilder,
+  type TransactionContext,
   transactional,
 } from "../../../client/index.ts";
 import { decodeSent } from "../decode-sent.ts";
@@ -28,7 +27,7 @@ const env = {
 };
 const now = Date.UTC(2030, 0);
 
-function pay(tx: Transaction): void {
+function pay(tx: TransactionContext): void {
   tx.write({ Delete: { TableName: "bills", Key: { id: { S: "a" } }, ConditionExpression: "c" } });
   tx.send("invoices", "invoice");
 }
@@ -118,7 +117,7 @@ test("does not ask for a refusal if a duplicate's commit made a condition fail",
   const onRefusal = vi.fn();
   const { table, broker, handle } = setUp((tx) => {
     pay(tx);
-    (tx as TransactionBuilder).onConditionFailed(onRefusal);
+    (tx as TransactionContext).onConditionFailed(onRefusal);
   });
   table.afterCommit.mockRejectedValueOnce(
     cancelled("ConditionalCheckFailed", "ConditionalCheckFailed"),

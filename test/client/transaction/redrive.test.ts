@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { resend } from "../../../admin/dead-letters/resend.ts";
 import { createAddressResolver } from "../../../aws/addresses.ts";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import { identify } from "../../../client/transaction/identity.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
@@ -42,7 +42,7 @@ test("a subscriber's message keeps its commit when its dead letters have other i
   const first = await redrive("published", "letter-1");
   const second = await redrive(first, "letter-2");
   const ids = ["published", first, second];
-  const keys = ids.map((id) => identify({ id, destination } as ReceivedMessage, "billing").key);
+  const keys = ids.map((id) => identify({ id, destination } as SpanMqMessage, "billing").key);
   expect(new Set(keys).size).toBe(1);
   expect(new Set(ids).size).toBe(3);
   expect(second).toHaveLength(first.length);

@@ -5,7 +5,7 @@ import {
   SpanMqError,
   type SpanMqMessage,
   sweepOutbox,
-  type TransactionBuilder,
+  type TransactionContext,
   transact,
   transactional,
 } from "../../../client/index.ts";
@@ -20,12 +20,12 @@ const put = (id: string, ConditionExpression?: string) => ({
   Put: { TableName: "orders", Item: { id: { S: id } }, ConditionExpression },
 });
 
-function order(tx: TransactionBuilder): void {
+function order(tx: TransactionContext): void {
   tx.write(put("order"));
   tx.send("orders.new", "event");
 }
 
-function charge(tx: TransactionBuilder): void {
+function charge(tx: TransactionContext): void {
   tx.write(put("receipt"));
   tx.write(put("account", "balance >= :amount"));
   tx.send("results", "charged");
@@ -134,7 +134,7 @@ test("commits only one of a message's charge and a concurrent duplicate's refusa
   expect(new Set(listSent()).size).toBe(1);
 });
 
-test.for<[string, (tx: TransactionBuilder) => void, object]>([
+test.for<[string, (tx: TransactionContext) => void, object]>([
   ["has no alternative", () => {}, { code: "CONDITION_FAILED" }],
   [
     "has an alternative that throws",

@@ -5,11 +5,11 @@ import { sleep } from "../../../client/async/waiting.ts";
 import { getHost } from "../../../client/connection/transaction-host.ts";
 import {
   type SpanMqMessage,
-  spanmqMiddleware,
-  type Transaction,
+  type TransactionContext,
   type TransactionHandler,
   transactional,
   UnrecoverableError,
+  workerMiddleware,
 } from "../../../client/index.ts";
 import { identify } from "../../../client/transaction/identity.ts";
 import { createQueueEvent } from "../../../local/events/builders.ts";
@@ -21,7 +21,7 @@ useFakeClock();
 const put = { Put: { TableName: "accounts", Item: { id: { S: "a" } } } };
 const input = { id: "m1", body: { amount: 5 } };
 
-function pay(_message: unknown, tx: Transaction): void {
+function pay(_message: unknown, tx: TransactionContext): void {
   tx.write(put);
   tx.send("queue://invoices", "invoice");
 }
@@ -82,7 +82,7 @@ test.for<[string, () => unknown, string]>([
   expect(connection).toMatchObject({ writes: [], sent: [] });
 });
 
-test.for<[string, (tx: Transaction) => unknown, string]>([
+test.for<[string, (tx: TransactionContext) => unknown, string]>([
   ["100 writes", (tx) => Array.from({ length: 99 }, () => tx.write(put)), "TRANSACTION_REFUSED"],
   ["outputs above a row's size", (tx) => tx.send("q", "é".repeat(200_000)), "TRANSACTION_REFUSED"],
   [
@@ -194,7 +194,7 @@ test("refuses a subscriber without a scope, and a batch", async () => {
 test("commits once in the Lambda middleware", async () => {
   const { connection, options } = setUp();
   const handler = middy()
-    .use(spanmqMiddleware())
+    .use(workerMiddleware())
     .handler((event) => event.consume(transactional(pay, options)));
   for (let count = 0; count < 2; count += 1)
     expect(await handler(createQueueEvent("payments", [input]) as never, {} as never)).toEqual({

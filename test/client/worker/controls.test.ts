@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import * as z from "zod";
 import { sleep } from "../../../client/async/waiting.ts";
-import { memoryStore, once, type WorkerMessage } from "../../../client/index.ts";
+import { type Message, memoryStore, once } from "../../../client/index.ts";
 import { createSqsError } from "../../aws/fixtures.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
 
 useFakeClock();
 let broker: FakeBroker;
-let started: WorkerMessage[];
+let started: Message[];
 beforeEach(() => {
   broker = new FakeBroker();
   started = [];
@@ -19,7 +19,7 @@ const timedOut = { code: "HANDLER_FAILED", cause: { code: "HANDLER_TIMEOUT" } };
 
 async function consume(
   options: object = {},
-  handle = (_: WorkerMessage): unknown => undefined,
+  handle = (_: Message): unknown => undefined,
   queue = "jobs",
 ) {
   const worker = await broker.connection.consume(
@@ -86,7 +86,7 @@ describe("a hung handler", () => {
     "under once, runs again only if it may have stopped early: %j",
     async ({ usesSignal, runs }) => {
       broker.enqueue(["a"]);
-      const work = vi.fn((message: WorkerMessage) =>
+      const work = vi.fn((message: Message) =>
         sleep(2_000, usesSignal ? message.signal : undefined),
       );
       await consume(

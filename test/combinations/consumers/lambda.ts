@@ -1,7 +1,7 @@
 import middy from "@middy/core";
 import type { SQSEvent } from "aws-lambda";
 import {
-  type Connection,
+  type Client,
   connect,
   type SpanMqMessage,
   workerMiddleware,
@@ -16,7 +16,7 @@ import type { Broker, Plan } from "../plan.ts";
 export function createLambdaConsumers(plan: Plan, ledger: Ledger): Record<string, HandlerModule> {
   function createWithMiddleware(env: Environment): Handler {
     const options = { env, onProblem: () => {} };
-    let connection: Promise<Connection> | undefined;
+    let connection: Promise<Client> | undefined;
 
     async function handle(message: SpanMqMessage): Promise<void> {
       const label = ledger.handle(message.text);

@@ -1,4 +1,4 @@
-import type { BatchHandler, Connection, Handler } from "../../../client/index.ts";
+import type { BatchHandler, Client, Handler } from "../../../client/index.ts";
 import { getBridgeRoleName } from "../../../core/destination/physical-name.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { buildArn } from "../../../local/resources/resource-type.ts";
@@ -70,11 +70,11 @@ async function startSubscriber(world: World, broker: Broker, shared: boolean): P
 }
 
 /** `ready` also waits for the peer, so it times out while that one's region is down. */
-async function waitUntilReady({ aws }: World, connection: Connection): Promise<void> {
+async function waitUntilReady({ aws }: World, connection: Client): Promise<void> {
   await (aws.hasOutage() ? sleep(10_000) : connection.ready({ timeout: 180_000 }));
 }
 
-function createHandler(world: World, broker: Broker, connection: Connection): Handler {
+function createHandler(world: World, broker: Broker, connection: Client): Handler {
   const { plan, ledger } = world;
   if (plan.usesTransactions) return createTransactionalHandler(world, broker, connection);
   return async (message) => {

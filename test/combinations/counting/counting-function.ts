@@ -19,7 +19,6 @@ export const sources = ["queue://jobs", "queue://jobs.fifo", "topic://prices"] a
 const durable = { clientID: "app", subscriptionName: "all" };
 const network = {
   network: "shop",
-  edition: 2027,
   brokers: {
     us: {
       region,

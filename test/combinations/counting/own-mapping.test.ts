@@ -19,7 +19,6 @@ const never = () => new Promise<never>(() => {});
 const readsPolicy = ({ input }: Call) => input.AttributeNames?.join() === "RedrivePolicy";
 
 const input = {
-  edition: 2027,
   brokers: {
     us: {
       region: regions.us,

@@ -41,7 +41,6 @@ export function describeNetwork({ declared = {}, ledger, isProtected }: Variatio
     ...(ledger ?? []).map((broker) => toHandler(broker, `ledger-${broker}`, "queue", "ledger")),
   ];
   const input = {
-    edition: 2027,
     defaults: { topics: ["payments"] },
     ...(ledger && { subscriptions: { ledger: { topic: "payments" } } }),
     brokers: {

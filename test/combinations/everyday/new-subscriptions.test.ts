@@ -108,7 +108,6 @@ function delayControlAtUs(throttledFunctions: Set<string>): void {
 
 function describePair(topics: string[], eu: object = {}) {
   return prepareNetwork({
-    edition: 2027,
     defaults: { topics },
     brokers: { us: { region: regions.us }, eu: { region: regions.eu, ...eu } },
     links: ["us <-> eu"],

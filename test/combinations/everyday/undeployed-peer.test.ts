@@ -18,7 +18,6 @@ interface Version {
 /** `old.fifo` gives the link its FIFO lane from the start. */
 function describePair({ link, us, eu }: Version): readonly [Stack, Stack] {
   const { stacks } = prepareNetwork({
-    edition: 2027,
     defaults: { topics: ["old.fifo"] },
     bestEffortFifoQueues: ["news.a.fifo"],
     brokers: { us: { region: regions.us, ...us }, eu: { region: regions.eu, ...eu } },

@@ -13,7 +13,6 @@ type Chain = Record<keyof typeof chainRegions, Stack>;
 /** Synthesises the chain `ap`, `us`, `eu`. */
 function describeChain(defaults: object, eu: object = {}): Chain {
   const { stacks } = prepareNetwork({
-    edition: 2027,
     defaults,
     brokers: {
       ap: { region: chainRegions.ap },

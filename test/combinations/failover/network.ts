@@ -1,7 +1,7 @@
 // Two mutual standbys with AWS's timing, whose FIFO queues have each kind of consumer.
 import { onTestFinished } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
-import { createHandler, type ReceivedMessage } from "../../../client/index.ts";
+import { createHandler, type SpanMqMessage } from "../../../client/index.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import type { CheckedHandler } from "../../../local/handlers/options.ts";
 import type { HandlerModule } from "../../../local/resources/resource-type.ts";
@@ -24,7 +24,6 @@ const functions = brokers.flatMap((broker) =>
   })),
 ) as CheckedHandler[];
 const { network } = prepareNetwork({
-  edition: 2027,
   bestEffortFifoQueues: ["homeless.fifo", "counted.fifo", "worker.fifo"],
   defaults: {
     queues: ["orders", "worker.fifo", ...functionQueues],
@@ -39,7 +38,7 @@ export async function startNetwork() {
   const received: string[] = [];
   const recordAt =
     (broker: string) =>
-    ({ text, recovery }: ReceivedMessage) =>
+    ({ text, recovery }: SpanMqMessage) =>
       void received.push([text, "at", broker, recovery].filter(Boolean).join(" "));
   const modules: Record<string, HandlerModule> = {};
   for (const { broker, functionName } of functions)

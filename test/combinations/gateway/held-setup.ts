@@ -43,7 +43,7 @@ export async function startOnVirtualClock(
     home: "us",
   }));
   const brokers = { us: { ...us, ...broker } };
-  const network = { edition: 2027, defaults: { destinationPolicies }, brokers };
+  const network = { defaults: { destinationPolicies }, brokers };
   const settings = JSON.stringify(broker);
   const stacks = stacksBySettings.get(settings) ?? prepareNetwork(network).stacks;
   stacksBySettings.set(settings, stacks);

@@ -1,7 +1,7 @@
 // If messages wait and nothing handles them, `status`, `why` and `consumers` say so.
 
 import { expect, test } from "vitest";
-import type { Admin } from "../../../admin/index.ts";
+import type { AdminClient } from "../../../admin/index.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Input } from "../../support/virtual-aws/tables.ts";
 import { regions } from "../network.ts";
@@ -19,7 +19,10 @@ const minute = 60_000;
 const network = prepareConsumers(["counting", "middleware", "bare", "plain", "client", "poller"]);
 const { targets } = network;
 
-async function expectReported(admin: Admin, toPattern: (target: Target) => string): Promise<void> {
+async function expectReported(
+  admin: AdminClient,
+  toPattern: (target: Target) => string,
+): Promise<void> {
   const { problems } = await admin.status();
   const { items } = await admin.listConsumers();
   for (const target of targets) {

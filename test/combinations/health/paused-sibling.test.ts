@@ -10,7 +10,6 @@ const consumers = ["paused", "stuck"].map((subscriptionName) => ({
   subscriptionName,
 }));
 const network = prepareNetwork({
-  edition: 2027,
   deployment: { alarmAfterSeconds: 60 },
   brokers: { us: { region: regions.us, consumers } },
 });

@@ -57,7 +57,7 @@ export function prepareConsumers(kinds: readonly Kind[], timeoutSeconds = 50, po
     destinationPolicies: kinds.map((kind) => ({ destination: `queue://${kind}.fifo`, home: "us" })),
   };
   const deployment = { alarmAfterSeconds: 60, alarmTopic: "on-call" };
-  const input = { edition: 2027, deployment, defaults: { policy }, brokers: { us } };
+  const input = { deployment, defaults: { policy }, brokers: { us } };
   return { targets, ...prepareNetwork(input, handlers as CheckedHandler[]) };
 }
 

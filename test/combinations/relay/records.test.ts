@@ -16,7 +16,6 @@ function synthesisePair() {
   const app = anApp();
   const input = {
     network: "shop",
-    edition: 2027,
     defaults: { queues: [{ name: "orders", entry: true }], topics: ["payments"] },
     subscriptions: { ledger: { topic: "payments" } },
     brokers: { us: { region: regions.us }, eu: { region: regions.eu } },

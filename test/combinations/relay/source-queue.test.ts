@@ -18,7 +18,6 @@ function synthesise(name: string, hasSourceQueue: boolean) {
   const app = anApp();
   const input = {
     network: "shop",
-    edition: 2027,
     defaults: {
       queues: [{ name, entry: true }],
       ...(name.endsWith(".fifo") && { destinationPolicies: [{ destination: name, home: "us" }] }),

@@ -23,7 +23,6 @@ const handlers = brokers.map((broker) => ({
 
 function prepare(link: object): Deployment {
   const input = {
-    edition: 2027,
     defaults: {
       queues: ["orders", "ledger.fifo"],
       topics: ["events"],

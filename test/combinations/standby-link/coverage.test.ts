@@ -23,7 +23,6 @@ const brokers = { us: { region: regions.us }, eu: { region: regions.eu } };
 const consumers = [{ destination: "orders", worker: true }];
 const file = {
   network: "shop",
-  edition: 2027,
   defaults,
   brokers,
   links: [{ link: "us <-> eu", standby: "sync" }],

@@ -19,7 +19,6 @@ async function start(guide: string, heading: string, queue: string) {
   const recipe = /```jsonc\n(.*?)```/s.exec(section ?? "")?.[1] ?? expect.fail(`no ${heading}`);
   const file = {
     network: "shop",
-    edition: 2027,
     brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
     links: [{ link: "us <-> eu", standby: "sync" }],
     ...parse(`{${recipe}}`),

@@ -3,12 +3,12 @@ import type { SQSEvent } from "aws-lambda";
 import {
   createBatchHandler,
   createHandler,
+  type Message,
   type OnceStore,
   onceInLambda,
   type SpanMqMiddlewareOptions,
   transactional,
   type WorkerEvent,
-  type WorkerMessage,
   workerMiddleware,
 } from "../../../client/index.ts";
 
@@ -31,11 +31,11 @@ export interface Form {
 }
 
 function each({ work }: FormSetup) {
-  return ({ text }: WorkerMessage) => work(text);
+  return ({ text }: Message) => work(text);
 }
 
 function together(setup: FormSetup) {
-  return (messages: WorkerMessage[]) => Promise.allSettled(messages.map(each(setup)));
+  return (messages: Message[]) => Promise.allSettled(messages.map(each(setup)));
 }
 
 export function withMiddy({ options }: FormSetup, run: (event: WorkerEvent) => Promise<void>) {

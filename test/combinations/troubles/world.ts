@@ -103,7 +103,6 @@ export async function startForms(
   }));
   const network = {
     network: "shop",
-    edition: 2027,
     defaults: { queues: names.map(toQueue) },
     brokers: {
       us: { region, destinationPolicies },

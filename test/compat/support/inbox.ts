@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import { brokers, listQueues, queueUrl } from "./queues.ts";
 import type { SteppedNetwork } from "./stepped-network.ts";
 
 /** The messages that each consumer received, in order. */
-export type Inbox = Record<string, ReceivedMessage[]>;
+export type Inbox = Record<string, SpanMqMessage[]>;
 
 /** The checks share a thread with the clients, so a busy machine slows both alike. */
 const maxChecks = 60;
 
-export function collectInto(inbox: Inbox, consumer: string): (message: ReceivedMessage) => void {
-  const messages: ReceivedMessage[] = [];
+export function collectInto(inbox: Inbox, consumer: string): (message: SpanMqMessage) => void {
+  const messages: SpanMqMessage[] = [];
   inbox[consumer] = messages;
   return (message) => void messages.push(message);
 }

@@ -1,5 +1,5 @@
 import { PublishCommand } from "@aws-sdk/client-sns";
-import type { Connection } from "../../../client/index.ts";
+import type { Client } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import { currentCheckout } from "./checkout.ts";
 import { account, brokers, regions, resourceArn } from "./queues.ts";
@@ -109,7 +109,7 @@ async function failOneDelivery(network: SteppedNetwork): Promise<void> {
 /** Starts consumers that are still connected in the snapshot. Returns a temporary queue's name. */
 async function holdLeases(
   network: SteppedNetwork,
-  connections: Record<"us" | "eu", Connection>,
+  connections: Record<"us" | "eu", Client>,
 ): Promise<string> {
   const ignore = () => {};
   const { eu } = connections;
@@ -124,7 +124,7 @@ async function holdLeases(
 
 async function buildBacklogs(
   network: SteppedNetwork,
-  producer: Connection,
+  producer: Client,
   replyTo: string,
 ): Promise<void> {
   await producer.send("leased", "in a private queue", { properties: { kind: "fx" } });
@@ -139,7 +139,7 @@ async function buildBacklogs(
 }
 
 /** A non-persistent message that expires is dropped, and leaves only a log line and a metric. */
-async function dropOneMessage(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function dropOneMessage(network: SteppedNetwork, producer: Client): Promise<void> {
   await producer.send("sharded", "expired", { timeToLive: 1, deliveryMode: "NON_PERSISTENT" });
   await network.runFor(2);
 }
@@ -151,13 +151,13 @@ async function pauseBridge(network: SteppedNetwork): Promise<void> {
 }
 
 /** One route has delivered the message to topic c. The copy on the other route is still waiting. */
-async function interruptMesh(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function interruptMesh(network: SteppedNetwork, producer: Client): Promise<void> {
   await producer.publish("a", "two routes");
   for (const bridge of ["ac", "ab"]) await network.runBatch("us", `s-bridge-${bridge}`);
 }
 
 /** Leaves a batch and a pack that were delivered but not deleted, and a pack that is waiting. */
-async function interruptBatches(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function interruptBatches(network: SteppedNetwork, producer: Client): Promise<void> {
   for (const number of [1, 2, 3]) await producer.send("batched", `batched ${number}`);
   await network.runBatch("us", "sys-ingress");
   await network.runBatch("eu", "in-us-link", { deletes: false });
@@ -172,7 +172,7 @@ async function interruptBatches(network: SteppedNetwork, producer: Connection): 
   await sendPlain(network, "us", "q-legacy", "waiting for the paused bridge");
 }
 
-async function fillFifoFeed(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function fillFifoFeed(network: SteppedNetwork, producer: Client): Promise<void> {
   for (const number of [1, 2])
     await producer.publish("feed.fifo", `fed ${number}`, { groupId: "group" });
   await network.clients("us").sns.send(

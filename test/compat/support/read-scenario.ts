@@ -1,4 +1,4 @@
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "./inbox.ts";
 import { brokers, queueUrl, takeAll } from "./queues.ts";
 import { restoreSnapshot, type Snapshot } from "./snapshot.ts";
@@ -85,7 +85,7 @@ export function toComparable(inbox: Inbox): ReadResult["received"] {
   return received;
 }
 
-function compareByText(left: ReceivedMessage, right: ReceivedMessage): number {
+function compareByText(left: SpanMqMessage, right: SpanMqMessage): number {
   if (left.text === right.text) return left.id < right.id ? -1 : 1;
   return left.text < right.text ? -1 : 1;
 }

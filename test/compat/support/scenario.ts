@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { ReceivedMessage } from "../../../client/index.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import { collectInto, type Inbox } from "./inbox.ts";
 import { type Broker, brokers, queueUrl, takeAll } from "./queues.ts";
@@ -109,7 +109,7 @@ export function listTexts(inbox: Inbox): Record<string, string[]> {
 }
 
 /** Asserts that each message has the id that was recorded under its text. */
-export function expectOriginalIds(messages: readonly ReceivedMessage[], ids: SentIds): void {
+export function expectOriginalIds(messages: readonly SpanMqMessage[], ids: SentIds): void {
   expect(messages.map(({ id }) => id)).toEqual(messages.map(({ text }) => ids[text]));
 }
 

@@ -7,7 +7,7 @@ import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { PutParameterCommand } from "@aws-sdk/client-ssm";
 import type { SQSBatchResponse } from "aws-lambda";
 import type { AdminClient } from "../../../admin/index.ts";
-import type { Connection, ConnectOptions, SpanMqConnection } from "../../../client/index.ts";
+import type { Client, ConnectOptions } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import { getFunctionAccessKey } from "../../../local/http/function-key.ts";
 import type { InvocationContext } from "../../../local/lambda/invocation.ts";
@@ -157,7 +157,7 @@ export class SteppedNetwork {
   async connect(
     broker: Broker,
     { checkout = this.checkoutOf(broker), ...options }: ClientOptions = {},
-  ): Promise<SpanMqConnection> {
+  ): Promise<Client> {
     const { connect } = await importFrom(checkout, "client/index.ts");
     const env = {
       ...this.environment(broker),
@@ -351,7 +351,7 @@ export class SteppedNetwork {
   }
 
   /** A connection closes only after its polls have returned. */
-  async #close(connection: Connection): Promise<void> {
+  async #close(connection: Client): Promise<void> {
     const closing = connection.close();
     const finished = Promise.allSettled([closing]);
     do this.answerClientPolls();

@@ -1,6 +1,6 @@
 import { PublishCommand } from "@aws-sdk/client-sns";
 import { SendMessageCommand } from "@aws-sdk/client-sqs";
-import type { Connection, SendOptions } from "../../../client/index.ts";
+import type { Client, SendOptions } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../infra/index.ts";
 import { importFrom } from "./checkout.ts";
 import {
@@ -183,7 +183,7 @@ async function restartLink(network: SteppedNetwork): Promise<void> {
   }
 }
 
-async function sendEveryWireForm(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function sendEveryWireForm(network: SteppedNetwork, producer: Client): Promise<void> {
   await producer.send("forms", "every header", everyHeader);
   for (const body of [
     "",
@@ -212,7 +212,7 @@ async function sendEveryWireForm(network: SteppedNetwork, producer: Connection):
   await network.runFor(2);
 }
 
-async function buildBacklogs(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function buildBacklogs(network: SteppedNetwork, producer: Client): Promise<void> {
   // Each crosses the link alone, because the releases never packed a topic's messages.
   for (const body of ["first", "second"]) {
     await producer.publish("prices.fifo", body);
@@ -236,7 +236,7 @@ async function buildBacklogs(network: SteppedNetwork, producer: Connection): Pro
 }
 
 /** Leaves messages and claims at each point where a delivery can stop. */
-async function interruptDeliveries(network: SteppedNetwork, producer: Connection): Promise<void> {
+async function interruptDeliveries(network: SteppedNetwork, producer: Client): Promise<void> {
   await producer.send("orders", "delivered but not deleted");
   await network.runBatch("us", "sys-ingress");
   const [copy] = await receiveBatch(network.clients("eu").sqs, queueUrl("eu", "in-us-link"));

@@ -5,7 +5,6 @@ function parse(consumer: object) {
   const us = { region: "us-east-1", consumers: [consumer] };
   return parseNetworkOrThrow({
     network: "n",
-    edition: 2027,
     requireFifoHomes: false,
     brokers: { us },
   });

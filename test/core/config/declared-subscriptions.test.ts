@@ -10,7 +10,6 @@ function aNetwork(us: object, eu: object = {}, defaults: object = { topics: ["pr
   const account = "111111111111";
   return {
     network: "n",
-    edition: 2027,
     defaults,
     brokers: {
       us: { region: "us-east-1", account, ...us },

@@ -298,7 +298,7 @@ test.for([
     const brokers = { us: { region: "us-east-1" }, eu: { region: "eu-west-1" } };
     const topology = file.links ? { brokers } : { links };
     const { warnings, policySuggestions = [] } = parseValidNetwork(
-      aNetwork({}, { edition: 2027, ...topology, ...file }),
+      aNetwork({}, { ...topology, ...file }),
     );
     expect([...warnings, ...policySuggestions]).toEqual([]);
   }

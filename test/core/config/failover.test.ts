@@ -9,7 +9,6 @@ test("the advice to replace a plain consumer warns that its work would repeat", 
   const links = [{ link: "us <-> eu", standby: "sync" }];
   const input = {
     network: "shop",
-    edition: 2027,
     brokers: { us, eu: { region: "eu-west-1" } },
     links,
   };

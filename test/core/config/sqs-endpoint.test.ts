@@ -16,7 +16,7 @@ function parse(us: object, defaults: object = policies({ ...timeout, ...limit })
     eu: { region: "eu-west-1" },
   };
   const links = [{ link: "us <-> eu", standby: "sync" }];
-  const input = { network: "shop", edition: 2027, defaults, brokers, links };
+  const input = { network: "shop", defaults, brokers, links };
   return parseNetwork(input, { distance, account: "111111111111" });
 }
 

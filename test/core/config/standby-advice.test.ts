@@ -9,7 +9,7 @@ const link = { link: "us <-> eu", standby: "sync" };
 
 function aFile(us: object = {}, eu: object = {}, rest: object = {}) {
   const brokers = { us: { region: "us-east-1", ...us }, eu: { region: "eu-west-1", ...eu } };
-  return { network: "orders", edition: 2027, brokers, links: [link], ...rest };
+  return { network: "orders", brokers, links: [link], ...rest };
 }
 
 function listMissingRules(file: object): string[] {

@@ -17,7 +17,6 @@ function aFile(destinationPolicies: object[] = [], rest: object = {}) {
   const defaults = { queues, destinationPolicies };
   return {
     network: "orders",
-    edition: 2027,
     defaults,
     brokers: { us, eu },
     links: [link],

@@ -18,7 +18,6 @@ interface Changes {
 function createFile({ us, eu, policies = [], ...rest }: Changes = {}) {
   return {
     network: "shop",
-    edition: 2027,
     defaults: {
       topics: ["payments", "payments.fifo", "VirtualTopic.a"],
       destinationPolicies: policies,

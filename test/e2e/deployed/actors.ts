@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import type { TestContext } from "vitest";
-import { type Admin, connectAdmin } from "../../../admin/index.ts";
+import { type AdminClient, connectAdmin } from "../../../admin/index.ts";
 import {
+  type Client,
   type ConsumeOptions,
   connect,
-  type ReceivedMessage,
-  type SpanMqConnection,
+  type SpanMqMessage,
 } from "../../../client/index.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
 import { brokerId } from "../../../core/ids.ts";
@@ -59,11 +59,7 @@ export class Actors {
     return { ...this.cloud, environmentFor: (region) => (region === regions.us ? us : eu) };
   }
 
-  async connect(
-    broker: BrokerName,
-    grants: GrantSelection,
-    clientID?: string,
-  ): Promise<SpanMqConnection> {
+  async connect(broker: BrokerName, grants: GrantSelection, clientID?: string): Promise<Client> {
     const env = await this.signIn(broker, grants);
     const connection = await connect({ network, broker, env, ...(clientID && { clientID }) });
     this.#opened.push(connection);
@@ -75,9 +71,9 @@ export class Actors {
     broker: BrokerName,
     destination: string,
     options: ConsumeOptions = {},
-  ): Promise<ReceivedMessage[]> {
+  ): Promise<SpanMqMessage[]> {
     const connection = await this.connect(broker, { consume: [destination] });
-    const received: ReceivedMessage[] = [];
+    const received: SpanMqMessage[] = [];
     const start = destination.startsWith("topic://") ? connection.subscribe : connection.consume;
     await start(destination, (message) => void received.push(message), options);
     await connection.ready({ timeout: timeoutMs });
@@ -85,7 +81,7 @@ export class Actors {
   }
 
   /** These roles have only the managed policies that the stacks attach. */
-  async openAdmin(role: "operators" | "viewers" = "operators"): Promise<Admin> {
+  async openAdmin(role: "operators" | "viewers" = "operators"): Promise<AdminClient> {
     const env = await assumeRole(this.cloud.environmentFor(regions.us), getRoleArn(role));
     const admin = await connectAdmin({ network, broker: "us", env, timeoutMs });
     this.#opened.push(admin);
@@ -103,6 +99,6 @@ export type Scenario = (actors: Actors, context: TestContext) => Promise<void>;
 export const largeBody = "x".repeat(1_100_000);
 
 /** Returns the bodies, with a large one shortened so that a failure stays readable. */
-export function listTexts(messages: readonly ReceivedMessage[]): string[] {
+export function listTexts(messages: readonly SpanMqMessage[]): string[] {
   return messages.map(({ text }) => (text === largeBody ? "large" : text.slice(0, 200)));
 }

@@ -1,4 +1,4 @@
-import type { Connection, ReceivedMessage } from "../../../client/index.ts";
+import type { Client, SpanMqMessage } from "../../../client/index.ts";
 import {
   type BrokerName,
   largeBody,
@@ -40,8 +40,8 @@ export const operatorScenarios: Readonly<Record<string, Scenario>> = {
   ) => {
     const topic = "topic://audit";
     const name = { clientID: "billing", subscriptionName: "audit" };
-    const received: ReceivedMessage[] = [];
-    async function subscribe(broker: BrokerName): Promise<Connection> {
+    const received: SpanMqMessage[] = [];
+    async function subscribe(broker: BrokerName): Promise<Client> {
       const connection = await actors.connect(broker, { consume: [topic] }, name.clientID);
       await connection.subscribeDurable(topic, "audit", (message) => void received.push(message));
       await connection.ready({ timeout: timeoutMs });

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import rhea from "rhea";
-import type { Connection } from "../../../client/index.ts";
+import type { Client } from "../../../client/index.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
 import { connectStomp } from "../../support/stomp-client.ts";
 import { connectJms } from "../jms/jms-client.ts";
@@ -159,7 +159,7 @@ async function connectStompApp(port: number): Promise<Application> {
   };
 }
 
-export function toApplication(connection: Connection): Application {
+export function toApplication(connection: Client): Application {
   const consume: Application["consume"] = (address, listener) =>
     connection.consume(address, (message) => {
       const { correlationId, replyTo, type, priority, groupId, properties } = message;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { createGateway, type SpanMqGateway } from "../../../gateway/index.ts";
+import { createGateway, type Gateway } from "../../../gateway/index.ts";
 import { twoRegions, useNetwork } from "../../client/test-network.ts";
 import { longWait } from "../../support/eventually.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
@@ -8,7 +8,7 @@ import { type Application, connectors, type PlainMessage, toApplication } from "
 
 const kinds = ["AMQP", "OpenWire", "STOMP", "the client"] as const;
 const network = useNetwork(twoRegions(), []);
-const gateways = new Map<string, SpanMqGateway>();
+const gateways = new Map<string, Gateway>();
 const applications = new Map<string, Application>();
 const problems: string[] = [];
 

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createGateway } from "../../../gateway/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../../local/index.ts";
+import { type LocalNetwork, startNetwork } from "../../../local/index.ts";
 import { createDirectory, startCli } from "../../cli/run-cli.ts";
 import { eventually } from "../../support/eventually.ts";
 import { acceptIn, connectJms } from "../jms/jms-client.ts";
@@ -22,7 +22,7 @@ const getBroker = () => ({
   env: network.environmentFor("us-east-1"),
 });
 const getLocalPort = () => Number(new URL(network.gatewayUrls.us ?? "").port);
-let network: EmbeddedNetwork;
+let network: LocalNetwork;
 
 beforeAll(async () => {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");

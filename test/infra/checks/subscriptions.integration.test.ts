@@ -5,7 +5,6 @@ import { buildTestStack, usAccount } from "../../support/template/networks.ts";
 
 const network = {
   network: "net",
-  edition: 2027,
   defaults: { topics: ["payments"] },
   subscriptions: { ledger: { topic: "payments" } },
   brokers: {

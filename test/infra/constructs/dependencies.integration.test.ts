@@ -20,7 +20,7 @@ function addResource(scope: Construct, id: string): CfnResource {
 
 test("a queue waits for its exhausted queue's reader, unless dispatch refers to the queue", () => {
   const us = { region: "us-east-1", account: usAccount };
-  const stack = buildTestStack({ network: "n", edition: 2027, brokers: { us } }, "us");
+  const stack = buildTestStack({ network: "n", brokers: { us } }, "us");
   const consumer = new LambdaFunction(stack, "Consumer", {
     runtime: Runtime.NODEJS_24_X,
     handler: "index.handler",

@@ -170,9 +170,7 @@ describe("withExisting", () => {
 
   test("gives a protected queue the warning of the file, as a notice", () => {
     const parse = (us: object) =>
-      parseValidNetwork(
-        aNetwork(us, { edition: 2027, links: [{ link: "us <-> eu", standby: "sync" }] }),
-      );
+      parseValidNetwork(aNetwork(us, { links: [{ link: "us <-> eu", standby: "sync" }] }));
     const { warnings } = parse({ queues: [{ name: "jobs", arn: queueArn }] });
     const shop = new Stack(createApp(), "Shop", { env: { account, region: "us-east-1" } });
 

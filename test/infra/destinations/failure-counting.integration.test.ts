@@ -24,7 +24,6 @@ const destinationPolicies = ["queue://>", "topic://>"].map((destination) => ({
 }));
 const input: NetworkInput = {
   network: "n",
-  edition: 2027,
   bestEffortFifoQueues: ["batches.fifo"],
   brokers: {
     us: { ...env, queues: ["bare", "unlisted", "accepted"], consumers, destinationPolicies },
@@ -124,7 +123,7 @@ describe("a broker's own stack", () => {
 });
 
 test("dispatch may empty the exhausted queue that opting in deletes", () => {
-  const stack = buildTestStack({ network: "n", edition: 2027, brokers: { us: env } }, "us");
+  const stack = buildTestStack({ network: "n", brokers: { us: env } }, "us");
   stack.queue("orders").addConsumer(addFunctions(stack).ours);
   const role = "spanmq-n-us-dispatch";
   const request = {

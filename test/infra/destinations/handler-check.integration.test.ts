@@ -12,7 +12,6 @@ import { usAccount } from "../../support/template/networks.ts";
 const env = { region: "us-east-1", account: usAccount };
 const network = readNetwork({
   network: "n",
-  edition: 2027,
   brokers: { us: { ...env, queues: ["jobs"] } },
 });
 const folder = mkdtempSync(join(tmpdir(), "spanmq-"));

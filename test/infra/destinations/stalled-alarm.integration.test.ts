@@ -31,7 +31,7 @@ function addFunction(stack: Stack, id: string, seconds = 30) {
 }
 
 function createBroker(deployment: object = { alarmTopic: "on-call" }, options = {}, broker = us) {
-  const network = readNetwork({ network: "n", edition: 2027, deployment, brokers: { us: broker } });
+  const network = readNetwork({ network: "n", deployment, brokers: { us: broker } });
   return { network, stack: new BrokerStack(anApp(), "Us", { network, broker: "us", ...options }) };
 }
 

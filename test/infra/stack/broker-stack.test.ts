@@ -58,7 +58,7 @@ describe("a broker's stack", () => {
     expect(listNames(eu.ofType("AWS::SNS::Topic"), "TopicName")).toEqual([at.advisoryTopic]);
     expect(listNames(eu.ofType("AWS::DynamoDB::Table"), "TableName").toSorted()).toEqual([
       at.auditTable,
-      at.brainTable,
+      at.stateTable,
     ]);
     expect(listNames(eu.ofType("AWS::IAM::Role"), "RoleName")).toEqual(
       expect.arrayContaining([at.dispatchRole, at.controlRole]),

@@ -24,7 +24,7 @@ function synthesise(count: number, deployment: object, place: "broker" | "other 
   });
   const brokers = { us: env, eu: { ...env, region: "eu-west-1" } };
   const links = ["us <-> eu"];
-  const network = readNetwork({ network: "n", edition: 2027, deployment, brokers, links });
+  const network = readNetwork({ network: "n", deployment, brokers, links });
   const broker = new BrokerStack(app, "Us", { network, broker: "us" });
   const code = Code.fromInline("exports.handler = () => {};");
   let stack: Stack = broker;

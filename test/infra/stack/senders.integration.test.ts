@@ -8,7 +8,6 @@ import { anApp, usAccount } from "../../support/template/networks.ts";
 const env = { region: "us-east-1", account: usAccount };
 const network = readNetwork({
   network: "n",
-  edition: 2027,
   brokers: {
     us: { ...env, queues: ["orders", { name: "uploads", entry: true }] },
     eu: { region: "eu-west-1", account: usAccount, queues: ["orders"] },

@@ -23,7 +23,7 @@ const { folder } = createAppProject({
     import { brokers } from "./lib/brokers.mjs";
     import "./lib/tags.cjs";
     const app = new App();
-    const network = readNetwork({ network: "shop", edition: 2027, brokers });
+    const network = readNetwork({ network: "shop", brokers });
     const eu = new BrokerStack(app, "Eu", { network, broker: "eu" });
     const stack = new Stack(app, "App");
     const key = (name) => ({ name, type: "S" });

@@ -32,7 +32,6 @@ const names = ["ledger", "audit"];
 const consumers = names.map((subscriptionName) => ({ destination: "topic://paid", clientID: "shop", subscriptionName }));
 const network = readNetwork({
   network: "shop",
-  edition: 2027,
   brokers: { us: { region: "us-east-1" }, eu: { region: "eu-west-1", topics: ["paid"], consumers } },
   links: ["us <-> eu"],
 });

@@ -18,7 +18,7 @@ const app = new App();
 const roleArn = "arn:aws:iam::111122223333:role/outside";
 const deployment = { operatorsRoleArn: roleArn, readOnlyRoleArn: roleArn + "-reader" };
 const brokers = { us: { region: "us-east-1", deployment } };
-const us = new BrokerStack(app, "Us", { network: readNetwork({ network: "shop", edition: 2027, brokers }), broker: "us" });
+const us = new BrokerStack(app, "Us", { network: readNetwork({ network: "shop", brokers }), broker: "us" });
 const eu = new Stack(app, "Eu", { env: { account: us.account, region: "eu-west-1" } });
 const addFunction = (stack, functionName, props) =>
   new SpanMqFunction(stack, functionName, { entry: "api.mjs", functionName, timeout: Duration.minutes(2), ...props });

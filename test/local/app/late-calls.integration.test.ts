@@ -12,7 +12,6 @@ const targets = [...forms, "awaited", "outage"].map((name) => `out.${name}`);
 const { folder } = createAppProject({
   "network.jsonc": {
     network: "shop",
-    edition: 2027,
     defaults: {
       queues: [...sources, ...targets],
       // These sends are faster than a receipt.

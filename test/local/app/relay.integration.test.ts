@@ -19,7 +19,7 @@ import { BrokerStack, FunctionRelay, readNetwork } from "spanmq/cdk";
 const app = new App();
 const destinationPolicies = [{ destination: "steps.fifo", home: "us" }];
 const brokers = { us: { region: "us-east-1", queues: ["node", "python", { name: "steps.fifo", entry: true }], destinationPolicies } };
-const network = readNetwork({ network: "shop", edition: 2027, brokers });
+const network = readNetwork({ network: "shop", brokers });
 const us = new BrokerStack(app, "Us", { network, broker: "us" });
 const web = new Stack(app, "Web", { env: { region: "us-east-1" } });
 for (const [name, runtime] of [["node", Runtime.NODEJS_24_X], ["python", Runtime.PYTHON_3_13]]) {

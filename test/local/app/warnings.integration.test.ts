@@ -18,7 +18,7 @@ import { AuditTable, BrokerStack, readNetwork, SpanMqFunction } from "spanmq/cdk
 
 const app = new App();
 const brokers = { us: { region: "us-east-1", queues: ["orders.new"], topics: ["news"] } };
-const network = readNetwork({ network: "shop", edition: 2027, brokers });
+const network = readNetwork({ network: "shop", brokers });
 const us = new BrokerStack(app, "Us", { network, broker: "us" });
 const web = new Stack(app, "Web", { env: { region: "us-east-1" } });
 const timeout = Duration.minutes(2);

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { type Connection, connect } from "../../../client/index.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../../local/index.ts";
+import { type Client, connect } from "../../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../../local/index.ts";
 import { longWait } from "../../support/eventually.ts";
 
 const cases = [
@@ -11,8 +11,8 @@ const cases = [
   { destination: "queue://allowed", rounds: 18 },
 ];
 const lines: string[] = [];
-let network: EmbeddedNetwork;
-let us: Connection;
+let network: LocalNetwork;
+let us: Client;
 
 beforeAll(async () => {
   const queues = ["direct.now", "direct.scheduled"];

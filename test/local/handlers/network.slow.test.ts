@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { type Connection, connect } from "../../../client/index.ts";
-import { type EmbeddedNetwork, type LocalHandler, startNetwork } from "../../../local/index.ts";
+import { type Client, connect } from "../../../client/index.ts";
+import { type LocalHandler, type LocalNetwork, startNetwork } from "../../../local/index.ts";
 import { longWait } from "../../support/eventually.ts";
 import { bundleGuideHandler } from "./guide-bundles.ts";
 
 const plain = "test/local/handlers/plain.mjs";
 const lines: string[] = [];
-let network: EmbeddedNetwork;
-let us: Connection;
+let network: LocalNetwork;
+let us: Client;
 let brokerOutput: ReturnType<typeof vi.spyOn>;
 
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 import type { SQSEvent, SQSRecord } from "aws-lambda";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { type Connection, memoryStore, once, type ReceivedMessage } from "../../../client/index.ts";
+import { type Client, memoryStore, once, type SpanMqMessage } from "../../../client/index.ts";
 import { isFifoName } from "../../../core/destination/fifo.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { seed } from "../../support/seed.ts";
@@ -48,7 +48,7 @@ const network = useFaultyNetwork({
 
 /** The bodies that each destination's `once` handler ran for, in order. */
 const handled = new Map<string, string[]>();
-let us: Connection;
+let us: Client;
 beforeAll(async () => {
   us = await network.connectTo("us");
   const eu = await network.connectTo("eu");
@@ -56,7 +56,7 @@ beforeAll(async () => {
   for (const destination of Object.values(paths).flatMap(({ to }) => to)) {
     const bodies: string[] = [];
     handled.set(destination, bodies);
-    const handler = once(({ text }: ReceivedMessage) => void bodies.push(text), {
+    const handler = once(({ text }: SpanMqMessage) => void bodies.push(text), {
       store,
       scope: destination,
       handlerTimeout: 10_000,

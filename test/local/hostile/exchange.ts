@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Connection } from "../../../client/index.ts";
+import type { Client } from "../../../client/index.ts";
 import { createLedger, type Ledger } from "../../support/ledger.ts";
 import { type BrokerName, brokers, type FaultyNetwork, peers } from "./faulty-network.ts";
 import { expectNoneLost } from "./none-lost.ts";
@@ -34,7 +34,7 @@ export async function openExchange(network: FaultyNetwork, name: string): Promis
       rounds[Number(text.split(" ")[1])]?.received(consumer, text);
   const topic = `topic://prices.${name}`;
   const queueTo = (broker: BrokerName) => `queue://orders.${name}.to.${broker}`;
-  const open = async (broker: BrokerName): Promise<Connection> => {
+  const open = async (broker: BrokerName): Promise<Client> => {
     const connection = await withRetries(() => network.connectTo(broker));
     await withRetries(() => connection.consume(queueTo(broker), receive(broker)));
     await withRetries(() => connection.subscribe(topic, receive(broker)));

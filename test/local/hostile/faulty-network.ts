@@ -1,15 +1,15 @@
 import { readFile } from "node:fs/promises";
 import { parse } from "jsonc-parser";
 import { afterAll, beforeAll } from "vitest";
-import { type Connection, connect } from "../../../client/index.ts";
+import { type Client, connect } from "../../../client/index.ts";
 import {
   type Clients,
   clientsFor,
   destroyClients,
   type Endpoints,
 } from "../../../local/http/endpoints.ts";
-import { type EmbeddedNetwork, startNetwork } from "../../../local/network.ts";
-import { drawEdition, withEdition } from "../../support/edition.ts";
+import { type LocalNetwork, startNetwork } from "../../../local/network.ts";
+import { drawBasePolicy, withBasePolicy } from "../../support/base-policy.ts";
 import { createFaultProxy, type FaultProxy } from "../../support/hostile/fault-proxy.ts";
 import { seed } from "../../support/seed.ts";
 import { silenceBrokers } from "../../support/silence-brokers.ts";
@@ -26,8 +26,8 @@ const subscriptionGrace = 3;
 
 export interface FaultyNetwork {
   readonly proxy: FaultProxy;
-  running(): EmbeddedNetwork;
-  connectTo(broker: BrokerName): Promise<Connection>;
+  running(): LocalNetwork;
+  connectTo(broker: BrokerName): Promise<Client>;
   /** Returns SDK clients that bypass fault injection. */
   direct(broker: BrokerName): Clients;
 }
@@ -46,8 +46,8 @@ export function useFaultyNetwork(options: FaultyNetworkOptions = {}): FaultyNetw
   silenceBrokers();
   const { declared, jmsBridges = [], handlers, timesFaster = 60 } = options;
   const proxy = createFaultProxy({ seed, timesFaster, middleware: handlers?.middleware });
-  const connections: Connection[] = [];
-  let network: EmbeddedNetwork | undefined;
+  const connections: Client[] = [];
+  let network: LocalNetwork | undefined;
   let tickTimer: NodeJS.Timeout | undefined;
   let directClients: Readonly<Record<BrokerName, Clients>> | undefined;
   const requireStarted = <T>(value: T | undefined): T => {
@@ -66,10 +66,12 @@ export function useFaultyNetwork(options: FaultyNetworkOptions = {}): FaultyNetw
       services = endpoints;
       return proxy.start(endpoints);
     };
-    network = await startNetwork(
-      withEdition({ ...example, edition: undefined, jmsBridges }, drawEdition(seed)),
-      { before, tick: false, timeoutSeconds, ...(handlers && { load: handlers.load }) },
-    );
+    network = await startNetwork(withBasePolicy({ ...example, jmsBridges }, drawBasePolicy(seed)), {
+      before,
+      tick: false,
+      timeoutSeconds,
+      ...(handlers && { load: handlers.load }),
+    });
     const ticking = new Set<BrokerName>();
     // Overlapping ticks would pile up on a busy machine. The next tick repeats a failed one's work.
     const tick = async (broker: BrokerName) => {

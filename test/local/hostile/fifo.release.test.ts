@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import type { Connection } from "../../../client/index.ts";
+import type { Client } from "../../../client/index.ts";
 import { becomesTrue } from "../../support/eventually.ts";
 import { catalogue, type FaultName } from "../../support/hostile/faults.ts";
 import { seed } from "../../support/seed.ts";
@@ -13,7 +13,7 @@ const network = useFaultyNetwork({
 
 const groups = ["1", "2", "3"];
 const received: string[] = [];
-let us: Connection;
+let us: Client;
 beforeAll(async () => {
   us = await network.connectTo("us");
   const eu = await network.connectTo("eu");

@@ -4,10 +4,10 @@ import { sha256 } from "../../../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../../../aws/dynamodb/state-store.ts";
 import type {
   BrowseOptions,
-  Connection,
+  Client,
   ConsumeOptions,
-  ReceivedMessage,
   SendOptions,
+  SpanMqMessage,
   SubscribeOptions,
 } from "../../../client/index.ts";
 import { viewPropagationMs } from "../../../core/config/timing.ts";
@@ -22,10 +22,10 @@ import { type Prefixes, prefixConnector, prefixDestinations } from "./prefixes.t
 
 /** A consumer that records its messages. */
 export interface Reader {
-  readonly received: ReceivedMessage[];
+  readonly received: SpanMqMessage[];
   /** Returns the bodies received so far, sorted. */
   texts(): readonly string[];
-  readonly connection: Connection;
+  readonly connection: Client;
   close(): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export interface SceneNetwork {
   place(broker: string): BrokerLocation;
   /** Returns SDK clients that bypass fault injection. */
   clients(broker: string): Pick<Clients, "sqs" | "dynamodb">;
-  connectTo(broker: string, problems: Error[], clientID?: string): Promise<Connection>;
+  connectTo(broker: string, problems: Error[], clientID?: string): Promise<Client>;
   /** Runs the broker's once-a-minute maintenance. */
   tick(broker: string): Promise<void>;
 }
@@ -58,7 +58,7 @@ export function createStage(
   const openStateStore = (broker: string) =>
     createDynamoStateStore({
       dynamo: network.clients(broker).dynamodb,
-      table: addresses(broker).brainTable,
+      table: addresses(broker).stateTable,
       now: Date.now,
     });
   const readDepth = async (broker: string, name: string): Promise<number> => {
@@ -73,14 +73,14 @@ export function createStage(
     const { Attributes = {} } = await network.clients(broker).sqs.send(command);
     return Object.values(Attributes).reduce((sum, text) => sum + Number(text), 0);
   };
-  const producers = new Map<string, Promise<Connection>>();
-  const getProducer = (broker: string): Promise<Connection> => {
+  const producers = new Map<string, Promise<Client>>();
+  const getProducer = (broker: string): Promise<Client> => {
     const producer = producers.get(broker) ?? network.connectTo(broker, []);
     producers.set(broker, producer);
     return producer;
   };
 
-  const deliveries: ReceivedMessage[][] = [];
+  const deliveries: SpanMqMessage[][] = [];
 
   return {
     expect,
@@ -103,9 +103,9 @@ export function createStage(
       { durable, ...options }: ReadOptions = {},
     ): Promise<Reader> => {
       const connection = await network.connectTo(broker, [], durable && `client-${prefix}`);
-      const received: ReceivedMessage[] = [];
+      const received: SpanMqMessage[] = [];
       deliveries.push(received);
-      const handler = (message: ReceivedMessage) => void received.push(message);
+      const handler = (message: SpanMqMessage) => void received.push(message);
       if (isQueue(destination)) await connection.consume(addPrefix(destination), handler, options);
       else if (durable === undefined)
         await connection.subscribe(addPrefix(destination), handler, options);

@@ -1,6 +1,6 @@
 import { onTestFinished } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
-import { connect, type ReceivedMessage, type SpanMqConnection } from "../../../client/index.ts";
+import { type Client, connect, type SpanMqMessage } from "../../../client/index.ts";
 import { startNetwork } from "../../../local/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { silenceBrokers } from "../../support/silence-brokers.ts";
@@ -28,7 +28,7 @@ export async function startShop(policy: { mode?: "sync"; onFailure?: "continue" 
     },
     { subscriptionGraceSeconds: 0 },
   );
-  const connections: SpanMqConnection[] = [];
+  const connections: Client[] = [];
   const problems: Error[] = [];
   onTestFinished(async () => {
     await Promise.all(connections.map((connection) => connection.close()));
@@ -42,7 +42,7 @@ export async function startShop(policy: { mode?: "sync"; onFailure?: "continue" 
   });
   const admin = await connectAdmin(at("eu"));
 
-  async function connectTo(broker: Broker): Promise<SpanMqConnection> {
+  async function connectTo(broker: Broker): Promise<Client> {
     const connection = await connect({ ...at(broker), onProblem: (each) => problems.push(each) });
     connections.push(connection);
     return connection;
@@ -58,12 +58,7 @@ export async function startShop(policy: { mode?: "sync"; onFailure?: "continue" 
 }
 
 /** Sends the numbers from `first` to `last` in order, in two groups. Returns what should arrive. */
-export async function sendOrders(
-  from: SpanMqConnection,
-  queue: string,
-  first: number,
-  last: number,
-) {
+export async function sendOrders(from: Client, queue: string, first: number, last: number) {
   const sent = [];
   for (let number = first; number <= last; number++) {
     const text = String(number);
@@ -77,8 +72,8 @@ export async function sendOrders(
 }
 
 /** Starts a consumer, and collects its messages. */
-export async function collect(connection: SpanMqConnection, queue: string) {
-  const messages: ReceivedMessage[] = [];
+export async function collect(connection: Client, queue: string) {
+  const messages: SpanMqMessage[] = [];
   const consumer = await connection.consume(queue, (message) => void messages.push(message));
   return { messages, close: () => consumer.close() };
 }

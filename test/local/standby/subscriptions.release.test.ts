@@ -4,9 +4,9 @@ import { connectAdmin, type RecoveryResult } from "../../../admin/index.ts";
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import {
   connect,
-  type SpanMqEvent,
-  spanmqMiddleware,
   UnrecoverableError,
+  type WorkerEvent,
+  workerMiddleware,
 } from "../../../client/index.ts";
 import { getBrokerAddresses } from "../../../core/destination/addresses.ts";
 import { brokerId } from "../../../core/ids.ts";
@@ -199,8 +199,8 @@ test("recovers what a declared subscription's function has not handled", async (
   await publish("us", ["1", "2", "3"]);
   await waitForCopies(3);
   await expect(admin.promote(usToEu)).rejects.toMatchObject({ code: "RECOVERY_REFUSED" });
-  const handler = middy<SpanMqEvent>({ timeoutEarlyInMillis: 0 })
-    .use(spanmqMiddleware({ ...at("us"), onProblem() {} }))
+  const handler = middy<WorkerEvent>({ timeoutEarlyInMillis: 0 })
+    .use(workerMiddleware({ ...at("us"), onProblem() {} }))
     .handler((event) =>
       event.consume(({ text }) => {
         if (text !== "1") throw new Error("not now");

@@ -2,7 +2,7 @@ import middy from "@middy/core";
 import { expect, test } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
 import { createOperations } from "../../../cli/console/operations.ts";
-import { type SpanMqEvent, spanmqMiddleware, UnrecoverableError } from "../../../client/index.ts";
+import { UnrecoverableError, type WorkerEvent, workerMiddleware } from "../../../client/index.ts";
 import { createPolledQueue } from "../../../local/lambda/polled-queue.ts";
 import { toSqsEvent } from "../../../local/lambda/sqs-event.ts";
 import { runCli } from "../../cli/run-cli.ts";
@@ -188,8 +188,8 @@ test("does not recover what a function behind the middleware has handled", async
   const { network, admin, at, connectTo, waitForCopies } = await startShop();
   const sent = await sendOrders(await connectTo("us"), orders, 1, 6);
   await waitForCopies("us", 6);
-  const handler = middy<SpanMqEvent>({ timeoutEarlyInMillis: 0 })
-    .use(spanmqMiddleware({ ...at("us"), onProblem() {} }))
+  const handler = middy<WorkerEvent>({ timeoutEarlyInMillis: 0 })
+    .use(workerMiddleware({ ...at("us"), onProblem() {} }))
     .handler((event) =>
       event.consume(({ text }) => {
         if (Number(text) > 4) throw new Error("not now");

@@ -70,7 +70,7 @@ function synthesiseStack(counter: Counter): Stack {
     timeoutSeconds: 30,
     countsFailures,
   }));
-  const input = { network: "shop", edition: 2027, brokers: { us } };
+  const input = { network: "shop", brokers: { us } };
   return prepareNetwork(input, handlers as CheckedHandler[], 60).stacks[0] as Stack;
 }
 

@@ -77,7 +77,6 @@ export const flows: readonly Flow[] = [
 
 export const networkInput = {
   network: "shop",
-  edition: 2027 as const,
   defaults: {
     queues: flows.flatMap(({ destination, topic }) => (topic ? [] : destination)),
     topics: flows.flatMap(({ topic }) => topic ?? []),

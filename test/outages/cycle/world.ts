@@ -1,9 +1,9 @@
 import middy from "@middy/core";
 import { onTestFinished } from "vitest";
 import {
+  type Client,
   connect,
   type Handler,
-  type SpanMqConnection,
   transactional,
   workerMiddleware,
 } from "../../../client/index.ts";
@@ -40,7 +40,7 @@ export async function startWorld(seed: number) {
   /** While handlers at `us` are slow, a backlog stays there. */
   const load = { isSlow: false };
   const problems: { readonly broker: Broker; readonly problem: Error }[] = [];
-  const connections: SpanMqConnection[] = [];
+  const connections: Client[] = [];
   const workerSessions = new Map<string, Broker>();
   const hasThrown = new Set<string>();
   const uncommitted = new Map<Handling, { label: string; output: Entry }>();
@@ -55,7 +55,7 @@ export async function startWorld(seed: number) {
     };
   }
 
-  async function open(broker: Broker, session: string): Promise<SpanMqConnection> {
+  async function open(broker: Broker, session: string): Promise<Client> {
     const location = aws.locate(broker);
     const env = { ...location.env, AWS_SESSION_TOKEN: session };
     const options = { network: "shop", ...location, env, onProblem: listenAt(broker) };
@@ -106,7 +106,7 @@ export async function startWorld(seed: number) {
     }
   }
 
-  async function startWorker(broker: Broker): Promise<SpanMqConnection> {
+  async function startWorker(broker: Broker): Promise<Client> {
     const queues = listFlows("worker");
     const role = createApplicationRole(networkInput, broker, (grantee, { local }) =>
       grantConsumeByName(

@@ -1,6 +1,6 @@
 import type { Stack } from "aws-cdk-lib";
 import { onTestFinished } from "vitest";
-import { createGateway, type SpanMqGateway } from "../../../gateway/index.ts";
+import { createGateway, type Gateway } from "../../../gateway/index.ts";
 import { AuditTable } from "../../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../../infra/network/read-network.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
@@ -16,7 +16,6 @@ import { type Delivery, type Protocol, runWithFailover, sessions } from "./sessi
 
 const input = {
   network: "shop",
-  edition: 2027,
   deployment: { restrictConsumers: true },
   defaults: { topics: ["prices", "audit"] },
   brokers: {
@@ -44,7 +43,7 @@ interface Consuming {
 export async function startGateways({ failover = true } = {}) {
   const pair = await startPair(stacks);
   const warnings: { broker: Broker; code: string; message: string }[] = [];
-  const gateways = {} as Record<Broker, SpanMqGateway>;
+  const gateways = {} as Record<Broker, Gateway>;
   for (const broker of brokers) {
     const region = regions[broker];
     const { roleArn, template, tableName } = tasks[broker];

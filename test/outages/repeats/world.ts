@@ -48,7 +48,6 @@ export function defineNetwork(
     })),
   );
   const input = {
-    edition: 2027,
     bestEffortFifoQueues: hasHome ? [] : ["steps.fifo"],
     defaults: { queues: ["orders", "jobs", "steps.fifo"], topics: ["events"] },
     subscriptions: { billing: { topic: "topic://events" } },

@@ -12,7 +12,7 @@ import type { Principal } from "../../support/iam/resources.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 
 export type World = Awaited<ReturnType<typeof startWorld>>;
-type Sender = Pick<client.SpanMqConnection, "send" | "publish" | "cancelScheduled">;
+type Sender = Pick<client.Client, "send" | "publish" | "cancelScheduled">;
 
 const queues = ["routed", "direct", "ordered.fifo", "sender", "consumer"];
 const destinations = [...queues.map((name) => `queue://${name}`), "topic://events"];
@@ -56,7 +56,6 @@ export function defineNetwork(hasStandby: boolean) {
     })),
   });
   const input = {
-    edition: 2027,
     defaults: { queues, topics: ["events"] },
     brokers: { us: defineBroker("us", "eu"), eu: defineBroker("eu", "us") },
     links: [{ link: "us <-> eu", decreaseNetworkConsumerPriority: true }],
@@ -78,7 +77,7 @@ export async function startWorld(network: ReturnType<typeof defineNetwork>) {
 
   function createFunction(by: Job["by"]) {
     const options = { network: "shop", ...role.at("eu"), onProblem };
-    let connection: client.SpanMqConnection | undefined;
+    let connection: client.Client | undefined;
     async function work(job: Job): Promise<void> {
       const connects = by === "sender" || job.connects;
       if (connects) connection ??= await client.connect(options);

@@ -8,7 +8,6 @@ import { createAppProject } from "../../local/app/project.ts";
 const { folder: cwd } = createAppProject({
   "network.jsonc": {
     network: "shop",
-    edition: 2027,
     brokers: { us: { region: "us-east-1" }, eu: { region: "eu-west-1" } },
     links: [{ link: "us <-> eu", standby: "sync" }],
   },

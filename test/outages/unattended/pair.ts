@@ -18,7 +18,6 @@ import { FailoverFunctions, synthesiseFailovers } from "./constructs.ts";
 export function synthesisePair({ isAutomatic = true, us = {} } = {}): Stack[] {
   const input = {
     network: "shop",
-    edition: 2027,
     defaults: { queues: ["orders", "exports"], topics: ["prices"] },
     brokers: { us: { region: regions.us, ...us }, eu: { region: regions.eu } },
     links: [{ link: "us <-> eu", standby: "sync" }],

@@ -1,5 +1,5 @@
 import type { NetworkInput } from "../../../core/config/define-network.ts";
-import { pickEdition, withEdition } from "../../support/edition.ts";
+import { pickBasePolicy, withBasePolicy } from "../../support/base-policy.ts";
 import type { Picks } from "../../support/histories/picks.ts";
 import type { ConnectorInput } from "../features.ts";
 import { advisoryFilters, destinations, fifoDestinations, patterns } from "./names.ts";
@@ -31,7 +31,10 @@ export function generateNetwork(picks: Picks, draw: (row: string) => number): Ne
       },
     ];
   });
-  return withEdition({ network: "test", brokers: Object.fromEntries(brokers) }, pickEdition(picks));
+  return withBasePolicy(
+    { network: "test", brokers: Object.fromEntries(brokers) },
+    pickBasePolicy(picks),
+  );
 }
 
 function drawConnectors(

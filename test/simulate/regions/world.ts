@@ -1,5 +1,5 @@
 import type { NetworkInput } from "../../../core/config/define-network.ts";
-import { pickEdition } from "../../support/edition.ts";
+import { pickBasePolicy } from "../../support/base-policy.ts";
 import type { Picks } from "../../support/histories/picks.ts";
 import type { DepthLag } from "../../support/memory/depth-lag.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
@@ -45,7 +45,7 @@ export async function createWorld(picks: Picks, lag: DepthLag, input: Input) {
     },
   );
   const net = await simulate(input === "queues" ? network : asSubscriptions(network, queues), {
-    edition: pickEdition(picks),
+    basePolicy: pickBasePolicy(picks),
     ...lag,
     disturbance,
     maxStepsAtOnce: 1_000,

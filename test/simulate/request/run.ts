@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -47,7 +47,7 @@ export async function runRequestScenario(
   const faults = createVirtualFaults(injector, () => now());
   // A replier that handled one request twice would rightly send two replies.
   const net = await simulate(network, {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     disturbance: { ...faults, handlers: () => 1 },
     ...drawDepthLag(seed),
     startupMs: 0,

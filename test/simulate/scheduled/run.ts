@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -53,7 +53,7 @@ export async function runScheduledScenario(scenario: ScheduledScenario): Promise
   const faults = createScheduledFaults(injector, () => now());
   const handlers: typeof faults.handlers = (records, at) => (at ? faults.handlers(records, at) : 1);
   const net = await simulate(network, {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     disturbance: { ...faults, handlers },
     ...drawDepthLag(seed),
     startupMs: 0,

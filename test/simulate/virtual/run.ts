@@ -1,4 +1,4 @@
-import { drawEdition } from "../../support/edition.ts";
+import { drawBasePolicy } from "../../support/base-policy.ts";
 import { createFaultInjector, type FaultCounts } from "../../support/histories/fault-injector.ts";
 import { createSeededRandom } from "../../support/hostile/random.ts";
 import { drawDepthLag } from "../../support/memory/depth-lag.ts";
@@ -56,7 +56,7 @@ export async function runVirtualScenario(scenario: VirtualScenario): Promise<Vir
   let now = (): number => 0;
   const disturbance = createVirtualFaults(injector, () => now());
   const net = await simulate(network, {
-    edition: drawEdition(seed),
+    basePolicy: drawBasePolicy(seed),
     disturbance,
     ...drawDepthLag(seed),
     startupMs: 0,

@@ -1,4 +1,4 @@
-import { type Connection, connect } from "../../../client/index.ts";
+import { type Client, connect } from "../../../client/index.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import type { BrokerLocation } from "../../../core/destination/location.ts";
 import type { Clients } from "../../../local/http/endpoints.ts";
@@ -39,7 +39,7 @@ export function createDeployedContext(
   network: string,
   place: (brokerName: string) => BrokerLocation,
 ): SceneNetwork & { leave(): Promise<void> } {
-  const connections: Connection[] = [];
+  const connections: Client[] = [];
   const clients = new Map<string, Clients>();
   return {
     network,

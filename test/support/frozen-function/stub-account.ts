@@ -6,7 +6,7 @@ import { onTestFinished } from "vitest";
 import { createAddressResolver } from "../../../aws/addresses.ts";
 import { sha256 } from "../../../aws/crypto/keys.ts";
 import { encodeValue, toRowKey } from "../../../aws/dynamodb/rows.ts";
-import { brokerFeatures } from "../../../core/broker/features.ts";
+import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { aBrokerConfig } from "../broker-config.ts";
 import { createTableOperations, type Input } from "../virtual-aws/tables.ts";

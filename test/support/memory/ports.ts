@@ -135,14 +135,14 @@ export function createMemoryPorts(
 
     events: {
       send: async (events) => {
-        const localEvents = events.filter(({ to }) => to === own.place.id);
+        const localEvents = events.filter(({ to }) => to === own.location.id);
         if (!localEvents.every(sendEvent))
           throw new Error(
             `control queue ${own.controlQueue} is missing: create it in the memory cloud first`,
           );
         return {
           dropped: events
-            .filter(({ to }) => to !== own.place.id)
+            .filter(({ to }) => to !== own.location.id)
             .filter((event) => !sendEvent(event)).length,
         };
       },

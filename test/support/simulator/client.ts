@@ -1,10 +1,9 @@
 import { browseBacklog } from "../../../core/broker/backlog/browse.ts";
-import { approveEvent, needsApproval } from "../../../core/broker/trust/approvals.ts";
+import { approveEvent } from "../../../core/broker/trust/approvals.ts";
 import {
   approveGrant,
   getConnectionSubject,
   getRemovalSubject,
-  restrictsConsumers,
 } from "../../../core/broker/trust/consumer-approvals.ts";
 import { splitComposite } from "../../../core/destination/composite.ts";
 import {
@@ -152,11 +151,9 @@ export function createSimulatedClient(
     );
   };
 
-  const isRestricted = () => restrictsConsumers(broker.config);
-
   const announce = async (closed = false) => {
     const ports = { stateStore: broker.stateStore, hash: sha256 };
-    for (const grant of isRestricted() ? consumers.flatMap(listRequiredGrants) : [])
+    for (const grant of consumers.flatMap(listRequiredGrants))
       await approveGrant(ports, grant, getConnectionSubject(connection), cloud.now());
     counter += 1;
     return events.send([
@@ -169,7 +166,7 @@ export function createSimulatedClient(
             counter,
             consumers,
             closed,
-            ...(isRestricted() && { approvalToken: connection }),
+            approvalToken: connection,
             ...(sendsReceipts && { sendsReceipts }),
             ...(temporaryCount > 0 && { inbox: true, followsInbox: true }),
           },
@@ -327,10 +324,10 @@ export function createSimulatedClient(
       const madeAt = stored?.value.madeAt ?? 0;
       const request = { event, durable, madeAt };
       const ports = { stateStore: broker.stateStore, hash: sha256 };
-      if (stored && event === "unsubscribe" && isRestricted()) {
+      if (stored && event === "unsubscribe") {
         for (const grant of listRequiredGrants(stored.value.consumer))
           await approveGrant(ports, grant, getRemovalSubject(stored.value), cloud.now());
-      } else if (needsApproval(broker.config, request)) {
+      } else if (event !== "unsubscribe") {
         await approveEvent(ports, request, cloud.now());
       }
       await events.send([{ to: broker.config.broker, event: request }]);

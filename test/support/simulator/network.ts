@@ -16,7 +16,7 @@ import {
 import type { WireMessage } from "../../../core/message/message.ts";
 import type { OutgoingEvent } from "../../../core/model/event-senders.ts";
 import type { FifoOrdering } from "../../../core/ports/send.ts";
-import { type Edition, withEdition } from "../edition.ts";
+import { type BasePolicy, withBasePolicy } from "../base-policy.ts";
 import { createMemoryCloud } from "../memory/cloud.ts";
 import type { DepthLag } from "../memory/depth-lag.ts";
 import { createMemoryJournalSender } from "../memory/journal.ts";
@@ -46,7 +46,7 @@ const startTime = Date.UTC(2026, 0, 1);
 
 export interface SimulationOptions extends DepthLag {
   /** Applies to every deployment of the network. */
-  readonly edition?: Edition;
+  readonly basePolicy?: BasePolicy;
   /** Brokers whose stack isn't deployed at the start. */
   readonly absent?: readonly string[];
   /** Outcomes applied in rotation to the events sent to peers, until `calm` is called. */
@@ -78,7 +78,7 @@ export class Livelock extends Error {}
 export async function simulate(
   input: NetworkInput,
   {
-    edition,
+    basePolicy,
     absent = [],
     eventOutcomes = [],
     disturbance = noDisturbance,
@@ -95,7 +95,7 @@ export async function simulate(
   watchInvariants();
   let now = startTime;
   let nextTick = startTime + tickIntervalMs;
-  const network = parseOrThrow(withEdition(input, edition));
+  const network = parseOrThrow(withBasePolicy(input, basePolicy));
   const unreachable = new Set<string>(absent);
   const stalled = new Set<string>();
   const sendTimeouts = new Map<string, SendTimeout>();
@@ -301,7 +301,7 @@ export async function simulate(
       const [before, after] = [
         broker(id),
         createBroker(
-          parseOrThrow(withEdition(next, edition)),
+          parseOrThrow(withBasePolicy(next, basePolicy)),
           brokerId(id),
           broker(id).stateStore,
           broker(id).retained,

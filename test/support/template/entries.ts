@@ -13,7 +13,6 @@ const entrySources = [
 /** Standard and FIFO entry queues with each kind of source, with and without a customer's key. */
 export const entryNetwork: NetworkInput = {
   network: "events",
-  deployment: { restrictEntryBuckets: true },
   defaults: {
     queues: [
       { name: "uploads", entry: true },

@@ -100,7 +100,7 @@ function openEmulatorWorld(emulators: RunningEmulators, network: string): World 
   const createBroker = (id: BrokerId): BrokerInWorld => {
     const addresses = createAddressResolver(buildAddressConfig(id, network), sha256);
     const addressResolver = async () => addresses;
-    const { region } = addresses.own.place;
+    const { region } = addresses.own.location;
     const dependencies = {
       addressResolver,
       sqs: createSqsClients(setup)(region),

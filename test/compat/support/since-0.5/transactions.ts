@@ -1,6 +1,6 @@
 import { GetItemCommand, ScanCommand } from "@aws-sdk/client-dynamodb";
 import { expect } from "vitest";
-import type { SpanMqConnection, SpanMqMessage } from "../../../../client/index.ts";
+import type { Client, SpanMqMessage } from "../../../../client/index.ts";
 import { createOnceTable, createTable } from "../../../../local/tables.ts";
 import { importFrom } from "../checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../inbox.ts";
@@ -106,7 +106,7 @@ async function receiveInputs(network: SteppedNetwork, source: Broker, payments: 
   };
 }
 
-async function createHandler(checkout: string, connection: SpanMqConnection) {
+async function createHandler(checkout: string, connection: Client) {
   const { transactional } = await importFrom(checkout, "client/index.ts");
   return (message: SpanMqMessage) => {
     const scope = message.destination.startsWith("topic:") ? { scope: "billing" } : {};

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { brokerFeatures } from "../../../../core/broker/features.ts";
+import { brokerFeatures } from "../../../../core/broker/previous-release.ts";
 import { updateBrokerRecord } from "../../../../core/broker/state/broker-record.ts";
 import {
   summaryLifetimeMs,

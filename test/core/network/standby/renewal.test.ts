@@ -14,7 +14,6 @@ test("recovers a 20-day-old event of a network subscription, but not of a durabl
   const brokers = { us: { destinationPolicies }, eu: {} };
   const input = {
     ...networkOf("us <-> eu", {}, { brokers }),
-    edition: 2027,
     defaults: { topics: ["payments"] },
     subscriptions: { ledger: { topic: "payments" } },
   };

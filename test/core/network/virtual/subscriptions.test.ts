@@ -10,7 +10,7 @@ const withKind = (value: string) => ({ properties: { kind: { type: "string", val
 
 function withLedger(network: NetworkInput, entry: object | undefined = {}): NetworkInput {
   const subscriptions = { ledger: { topic: "payments", ...entry } };
-  return { ...network, edition: 2027, defaults: { topics: ["payments"] }, subscriptions };
+  return { ...network, defaults: { topics: ["payments"] }, subscriptions };
 }
 
 function withFifoLedger(network: NetworkInput, entry = {}, standby = {}): NetworkInput {
@@ -20,7 +20,6 @@ function withFifoLedger(network: NetworkInput, entry = {}, standby = {}): Networ
   ];
   return {
     ...network,
-    edition: 2027,
     defaults: { topics: ["payments.fifo"], destinationPolicies },
     subscriptions: { "ledger.fifo": { topic: "payments.fifo", ...entry } },
   };
@@ -127,7 +126,7 @@ test("a FIFO subscription that alone needs the feed is removed and deleted under
   const removed = withFifoLedger(network, { removed: true });
   expect(await net.redeploy("a", removed, publishAfter)).toBeUndefined();
   await net.run();
-  const deleted = { ...network, edition: 2027 as const, defaults: { topics: ["payments.fifo"] } };
+  const deleted = { ...network, defaults: { topics: ["payments.fifo"] } };
   expect(await net.redeploy("a", deleted, publishAfter)).toBeUndefined();
 });
 

@@ -1,4 +1,4 @@
-import type { Handler, SpanMqConnection } from "../../../../client/index.ts";
+import type { Client, Handler } from "../../../../client/index.ts";
 import type { BrokerStack } from "../../../../infra/stack/broker-stack.ts";
 import type { HandlerModule } from "../../../../local/resources/resource-type.ts";
 import type { Broker } from "../../../combinations/plan.ts";
@@ -13,5 +13,5 @@ export interface Consumers {
   /** Returns the code of that consumer's functions, by their `spanmq:entry`. */
   createModules?(broker: Broker, queue: string, handle: Handler): Record<string, HandlerModule>;
   /** Starts a consumer in a process that is connected to its region's broker. */
-  start?(connection: SpanMqConnection, queue: string, handle: Handler): Promise<unknown>;
+  start?(connection: Client, queue: string, handle: Handler): Promise<unknown>;
 }
