@@ -57,6 +57,7 @@ const declared = {
 
 export const configuration: NetworkInput = {
   network: "model",
+  bestEffortFifoQueues: [destinations.fifo.name],
   brokers: {
     us: {
       ...declared,

@@ -1,6 +1,7 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
+import { accountId } from "../../local/resources/resource-type.ts";
 import { prices } from "../prices.ts";
-import { resolveDeployment } from "./variants.ts";
 
 /** The handlers run in this process, so they read its variables and log to its streams. */
 export async function captureOutput<T>(
@@ -11,9 +12,10 @@ export async function captureOutput<T>(
   const { env } = process;
   const { stdout, stderr } = process;
   const [writeOut, writeError] = [stdout.write, stderr.write];
+  const logLevel = parseNetworkOrThrow(configuration, accountId).brokers[0]?.deployment?.logLevel;
   process.env = {
     ...env,
-    POWERTOOLS_LOG_LEVEL: (resolveDeployment(configuration)?.logLevel ?? "info").toUpperCase(),
+    POWERTOOLS_LOG_LEVEL: logLevel?.toUpperCase(),
     POWERTOOLS_METRICS_DISABLED: "false",
   };
   stdout.write = (text) => output.push(String(text)) > 0;

@@ -13,15 +13,12 @@ export interface Usage {
   readonly units: Units;
   /** Log lines and metric documents. */
   readonly output: readonly string[];
-  /** Whether Lambda logs the start and end of successful invocations. */
-  readonly hasLambdaLogs: boolean;
 }
 
 type SqsInput = Partial<SendMessageRequest & SendMessageBatchRequest>;
 
 /** The quantities that the run does not measure. docs/reference/costs.md states them. */
 const assumed = {
-  lambdaLogBytesPerInvocation: 350,
   traceIdBytesPerLine: 54,
   storageOverheadBytesPerRow: 100,
   transferBytesPerMessage: 2_000,
@@ -29,14 +26,13 @@ const assumed = {
 
 /** Returns the US dollars for a million messages, by item. */
 export function priceUsage(usage: Usage): Record<string, number> {
-  const { messages, calls, units, output, hasLambdaLogs } = usage;
+  const { messages, calls, units, output } = usage;
   const priceUnits = (count: number, perMillion: number) => (count / messages) * perMillion;
   const priceBytes = (bytes: number, perGb: number) => (bytes / messages / 1_000) * perGb;
   const sqsCalls = countSqsCalls(calls);
   const invocations = units.get("invocations") ?? 0;
   const logLines = output.filter((line) => !line.includes('"_aws"')).length;
   const logBytes = Buffer.byteLength(output.join("")) + logLines * assumed.traceIdBytesPerLine;
-  const lambdaLogBytes = hasLambdaLogs ? invocations * assumed.lambdaLogBytesPerInvocation : 0;
   const storedMonths = defaultAuditWindowMs / monthMs;
   return {
     "SQS calls": priceUnits(sqsCalls.all, prices.millionSqsCalls),
@@ -47,7 +43,6 @@ export function priceUsage(usage: Usage): Record<string, number> {
     "DynamoDB reads": priceUnits(units.get("readUnits") ?? 0, prices.millionReads),
     "Audit storage": priceBytes(sumStoredBytes(calls), storedMonths * prices.storedGbMonth),
     "SpanMQ's logs and metrics": priceBytes(logBytes, prices.loggedGb),
-    "Lambda's logs": priceBytes(lambdaLogBytes, prices.loggedGb),
     Transfer: priceBytes(messages * assumed.transferBytesPerMessage, prices.transferredGb),
   };
 }

@@ -2,8 +2,6 @@ import { parse } from "jsonc-parser";
 import { renderProject } from "../../cli/project/project-template.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { DeploymentSettings } from "../../core/config/schema/deployment.ts";
-import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
-import { accountId } from "../../local/resources/resource-type.ts";
 import { batch } from "../harness/queues.ts";
 import { type Limit, limits } from "../limits.ts";
 
@@ -29,16 +27,6 @@ export const queue = "orders.new";
 
 export const variants: readonly Variant[] = [
   { name: "Unbatched", batchSize: 1, atMost: limits.unbatchedLinkDollars },
-  {
-    name: "Unbatched, defaults",
-    batchSize: 1,
-    deployment: {
-      logLevel: "info",
-      systemLogLevel: "info",
-      legacyMetrics: true,
-      legacyGroupIds: true,
-    },
-  },
   {
     name: "Unbatched, 1 s window",
     batchSize: 1,
@@ -72,9 +60,4 @@ export function defineNetwork({ deployment, policy }: Partial<Variant>): Network
     deployment: { ...written.deployment, ...deployment },
     defaults: { ...written.defaults, destinationPolicies },
   };
-}
-
-/** Returns the brokers' settings, with those that the edition supplies. */
-export function resolveDeployment(configuration: NetworkInput): DeploymentSettings | undefined {
-  return parseNetworkOrThrow(configuration, accountId).brokers[0]?.deployment;
 }

@@ -29,6 +29,7 @@ const connector = "us-eu";
 /** Two brokers with default settings and one link. Producers send in `us`. */
 const configuration = {
   network: "model",
+  bestEffortFifoQueues: ["remote.fifo"],
   brokers: {
     us: {
       region: "us-east-1",

@@ -186,7 +186,7 @@ async function pricePeriod(
   const getAmount = (unit: Unit): number => ((units.get(unit) ?? 0) * 1e6) / messages;
   // This run measures the logs, which `priceUnits` would assume for each invocation.
   const metered = priceUnits((unit) => (unit === "invocations" ? 0 : getAmount(unit)));
-  const counted = priceUsage({ messages, calls, units, output, hasLambdaLogs: false });
+  const counted = priceUsage({ messages, calls, units, output });
   const publishes = calls.filter(({ operation }) => operation.startsWith("Publish")).length;
   return {
     ...metered,

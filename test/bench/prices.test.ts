@@ -29,7 +29,7 @@ test("the prices are those of docs/reference/costs.md", async () => {
   expect(inDocs("Transfer between regions, a GB")).toEqual([prices.transferredGb]);
 });
 
-const noUsage = { messages: 1, calls: [], units: new Map(), output: [], hasLambdaLogs: false };
+const noUsage = { messages: 1, calls: [], units: new Map(), output: [] };
 
 test("stores only a row's last version, and adds a trace id to each log line", () => {
   const calls = [2_000, 895].map((length) => ({

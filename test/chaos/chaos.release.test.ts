@@ -9,7 +9,7 @@ import { runNetworkScenario } from "./network/scenario.ts";
 import { traceMessage } from "./network/trace.ts";
 import { runChaos } from "./run.ts";
 
-/** The fixed seeds were chosen in networks without an edition or batched claims. */
+/** The fixed seeds were chosen under the permissive base policy, without batched claims. */
 const asChosen = { basePolicy: "permissive" as const, hasBatchClaimFaults: false };
 
 describe(`random scenarios with injected faults, seed ${seed}`, () => {

@@ -14,7 +14,7 @@ import { readStack, type Stack } from "../../local/template/template.ts";
 import { anApp } from "../support/template/networks.ts";
 import { regions } from "./network.ts";
 
-/** Synthesises the broker `us` of edition 2027, with what `extend` adds to its stack. */
+/** Synthesises the broker `us`, with what `extend` adds to its stack. */
 export function synthesiseBroker(broker: object, extend: (stack: BrokerStack) => void): Stack {
   const app = anApp();
   const brokers = { us: { region: regions.us, ...broker } };

@@ -26,7 +26,7 @@ function describeNetwork(us: object[], eu: object[], broker: object = {}, rest: 
 }
 
 const home = { destination: "queue://ledger.fifo", home: "us" };
-const before = describeNetwork([home], [home]);
+const before = describeNetwork([home], [home], {}, { deployment: { fairTopics: false } });
 const everywhere = [
   home,
   { destination: "queue://added.fifo", home: "eu" },
@@ -37,7 +37,6 @@ const after = describeNetwork(
   [...everywhere, { destination: "queue://safe", standby: { broker: "eu", mode: "sync" } }],
   everywhere,
   { queues: [...queues, "added.fifo"], largeMessages: true },
-  { edition: 2026 },
 );
 
 /** `deploy` returns 70 seconds after the last stack. The role has its new grants by then. */
@@ -71,12 +70,12 @@ async function openGateway(role: Role) {
 const producers: Record<string, (role: Role) => Promise<Send>> = {
   async client(role) {
     const connection = await role.connect();
-    onTestFinished(connection.close);
+    onTestFinished(() => connection.close());
     return connection.send;
   },
   async "failover client"(role) {
     const connection = await connect({ ...role.options, brokers: [role.at()] });
-    onTestFinished(connection.close);
+    onTestFinished(() => connection.close());
     return connection.send;
   },
   async gateway(role) {
@@ -89,7 +88,7 @@ test.for(Object.keys(producers))("a %s follows a deployment under traffic", asyn
   const { aws, role, deploy, countSends, listCodes } = await start();
   const send = (await producers[kind]?.(role)) as Send;
   const consumer = await role.connect();
-  onTestFinished(consumer.close);
+  onTestFinished(() => consumer.close());
   const received: Record<string, string[]> = {};
   const collect = (queue: string) =>
     consumer.consume(queue, ({ text }) => {
@@ -135,7 +134,7 @@ test.for(Object.keys(producers))("a %s follows a deployment under traffic", asyn
   aws.restore(regions.eu);
 });
 
-test("an idle client follows the edition, and keeps the old path without a grant for direct", async () => {
+test("an idle client follows fairTopics, and keeps the old path without a grant for direct", async () => {
   const world = await startEnforcedAccount(before);
   const role = world.grant("app", { send: ["queue://fast", "topic://news"] });
   // Like a real producer, the role has the grants of its own broker only.
@@ -143,12 +142,12 @@ test("an idle client follows the edition, and keeps the old path without a grant
   const own = statements.filter((each) => !JSON.stringify(each).includes(regions.eu));
   world.principals.set(role.token, { caller, statements: own } as never);
   const connection = await role.connect();
-  onTestFinished(connection.close);
+  onTestFinished(() => connection.close());
   await connection.send("fast", "before");
   await connection.publish("news", "before");
   await world.deploy(after);
   const consumer = await world.grant("consumer", everything).connect("eu");
-  onTestFinished(consumer.close);
+  onTestFinished(() => consumer.close());
   const texts: string[] = [];
   await consumer.consume("fast", ({ text }) => void texts.push(text));
   await consumer.ready();
@@ -158,7 +157,6 @@ test("an idle client follows the edition, and keeps the old path without a grant
   await connection.send("fast", "after");
   await sleep(10_000);
   expect(texts.toSorted()).toEqual(["after", "before"]);
-  // The edition sets `fairTopics`.
   const publishes = world.calls.filter(
     ({ caller, operation }) => caller === role.token && operation === "Publish",
   );
@@ -209,7 +207,7 @@ test("a warm Lambda handler sends receipts to a new standby", async () => {
 test("a consumer stays at a moved home and asks for a restart, and a bridge reconnects", async () => {
   const { role, deploy, listCodes, calls } = await start();
   const connection = await role.connect();
-  onTestFinished(connection.close);
+  onTestFinished(() => connection.close());
   await connection.consume("ledger.fifo", () => {});
   const failures: unknown[] = [];
   const source = await connectSource(

@@ -43,7 +43,7 @@ describe.for([
     const aws = await startVirtualNetwork(stacks, { observe });
     const env = aws.environmentFor(region);
     const connection = await connect({ network: "shop", ...brokers, env, lingerMs });
-    onTestFinished(connection.close);
+    onTestFinished(() => connection.close());
 
     /** Sends a message every 10 ms. Returns the results, and the calls on the virtual clock. */
     async function sendApart<T>(count: number, send: (body: string) => Promise<T>) {
@@ -122,7 +122,7 @@ describe.for([
 
   test("sends a batch that has no room for the next message, and the rest on close()", async () => {
     const { connection, sendApart } = await start();
-    const closed = sleep(100).then(connection.close);
+    const closed = sleep(100).then(() => connection.close());
     const { calls } = await sendApart(3, (body) => connection.send("jobs", body.repeat(50_000)));
     await closed;
     expect(calls).toMatchObject([

@@ -51,7 +51,7 @@ async function runOutage(whileDown: () => unknown, orders = Number.POSITIVE_INFI
 }
 
 test("Stalled is on while a function postpones every message, and clears when it finishes one", async () => {
-  // The second order is in flight from minute 2, and the edition's retries take 14 minutes.
+  // The second order is in flight from minute 2, and the default retries take 14 minutes.
   expect(await runOutage(() => ({ later: 60_000 }))).toEqual([15, 16, 17, 18, 19, 20]);
 });
 

@@ -32,7 +32,12 @@ function describeBroker(broker: Broker, peer: Broker) {
       { destination: "topic://>", standby },
       { destination: "queue://>", standby },
       { destination: "queue://steps.fifo", standby, home: "us" },
-      { destination: "topic://changes.fifo", standby, deadLetterStrategy: { discarding: {} } },
+      {
+        destination: "topic://changes.fifo",
+        standby,
+        deadLetterStrategy: { discarding: {} },
+        redeliveryPolicy: { maximumRedeliveries: 5 },
+      },
     ],
   };
 }

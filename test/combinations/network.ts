@@ -43,16 +43,12 @@ export function synthesiseNetwork(plan: Plan, extraQueues: string[] = []): reado
   const declared = { name: plan.name, entry: plan.producer === "entry" };
   const input = {
     network: "shop",
-    // Every message, producer and consumer meets this event. A failback promotes without the key.
-    deployment: {
-      restrictConsumers: plan.event === "promotion",
-      ...(plan.event === "deployment under traffic" &&
-        !plan.isIncomplete && { stableMessageIds: true, fairTopics: true }),
-    },
+    deployment: { fairTopics: !plan.isIncomplete },
+    bestEffortFifoQueues: [">"],
     defaults: {
       queues: [...(plan.isTopic ? [] : [declared]), "replies.us", "replies.eu", ...extraQueues],
       topics: plan.isTopic ? [declared] : [],
-      policy: { replayWhenNoConsumers: true, redeliveryPolicy: { maximumRedeliveries: 2 } },
+      policy: { redeliveryPolicy: { maximumRedeliveries: 2 } },
     },
     brokers: { us: describeBroker(plan, "us", "eu"), eu: describeBroker(plan, "eu", "us") },
     links: ["us <-> eu"],

@@ -9,6 +9,7 @@ import { prepareNetwork } from "./enforced-account.ts";
 const region = "us-east-1";
 const network = {
   network: "shop",
+  bestEffortFifoQueues: ["jobs.fifo"],
   brokers: { us: { region, queues: [{ name: "jobs.fifo", entry: true }], topics: ["news"] } },
 };
 const text = (value: string) => ({ type: "String", value });
@@ -70,6 +71,7 @@ it.for([
 it("dead-letters a waiting FIFO message that is too large to forward, and forwards the next", async () => {
   const linked = {
     network: "shop",
+    bestEffortFifoQueues: ["jobs.fifo"],
     defaults: { queues: ["jobs.fifo"] },
     brokers: { us: { region }, eu: { region: "eu-west-1" } },
     links: ["us <-> eu"],

@@ -14,7 +14,6 @@ export const virtualQueue = "queue://Consumer.a.VirtualTopic.x";
 export const ignore = () => {};
 
 export const network = {
-  deployment: { restrictConsumers: true },
   defaults: {
     queues: [
       "orders",

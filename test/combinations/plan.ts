@@ -36,7 +36,7 @@ export function planRun(combination: Combination, seed: number) {
     isDeclared,
     consumerBrokers: (isDeclared && movesBroker ? ["us", "eu"] : ["us"]) as Broker[],
     producerBroker: staysConnected ? pick<Broker>("producer", ["us", "eu"]) : "us",
-    /** The first deployment lacks `direct`, `sync` and two of the edition's keys. */
+    /** The first deployment lacks `direct`, `sync` and `fairTopics`. */
     isIncomplete,
     /** Other messages take the ingress queue, even with the policy. */
     sendsDirectly: producer === "direct" && ["plain", "expiring", "request"].includes(message),

@@ -1,4 +1,4 @@
-// What a forced promotion finds and says, with edition 2027 and an operator's permissions.
+// What a forced promotion finds and says, with an operator's permissions.
 import { expect, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import { sweepOutbox, transact } from "../../client/index.ts";

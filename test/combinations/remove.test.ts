@@ -8,7 +8,10 @@ import { regions } from "./network.ts";
 
 const broker = "us";
 const dlq = "queue://ActiveMQ.DLQ";
-const discarding = { discarding: {} };
+const discarding = {
+  deadLetterStrategy: { discarding: {} },
+  redeliveryPolicy: { maximumRedeliveries: 5 },
+};
 const network = prepareNetwork({
   brokers: {
     us: {
@@ -19,8 +22,8 @@ const network = prepareNetwork({
       largeMessages: true,
       destinationPolicies: [
         { destination: "queue://steps.fifo", home: "us" },
-        { destination: "queue://discards", deadLetterStrategy: discarding },
-        { destination: "topic://rumours", deadLetterStrategy: discarding },
+        { destination: "queue://discards", ...discarding },
+        { destination: "topic://rumours", ...discarding },
         {
           destination: "queue://expires",
           deadLetterStrategy: { sharedDeadLetterStrategy: { expiration: 1_000 } },

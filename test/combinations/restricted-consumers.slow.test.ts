@@ -9,29 +9,29 @@ import type { ControlEvent } from "../../core/model/events.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
 import { connectJms } from "../gateway/jms/jms-client.ts";
+import type { Principal } from "../support/iam/resources.ts";
+import { hasCommit, releases } from "../support/release.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
+import { loadRelease } from "./load-release.ts";
 import { regions } from "./network.ts";
 
-function describeNetwork(restrictConsumers: boolean) {
-  const standby = { destination: "queue://jobs", standby: { broker: "eu" } };
-  const topicStandby = { ...standby, destination: "topic://trades" };
-  const home = { destination: "queue://ledger.fifo", home: "eu" };
-  return {
-    deployment: { restrictConsumers },
-    defaults: {
-      queues: ["orders", "jobs", "ledger.fifo"],
-      topics: ["prices.eu", "prices.us", "news", "trades", "VirtualTopic.x"],
-    },
-    brokers: {
-      us: { region: regions.us, destinationPolicies: [standby, topicStandby, home] },
-      eu: { region: regions.eu, destinationPolicies: [home] },
-    },
-    links: ["us <-> eu"],
-  };
-}
+const standby = { destination: "queue://jobs", standby: { broker: "eu" } };
+const topicStandby = { ...standby, destination: "topic://trades" };
+const home = { destination: "queue://ledger.fifo", home: "eu" };
+const description = {
+  defaults: {
+    queues: ["orders", "jobs", "ledger.fifo"],
+    topics: ["prices.eu", "prices.us", "news", "trades", "VirtualTopic.x"],
+  },
+  brokers: {
+    us: { region: regions.us, destinationPolicies: [standby, topicStandby, home] },
+    eu: { region: regions.eu, destinationPolicies: [home] },
+  },
+  links: ["us <-> eu"],
+};
 
-const restricted = prepareNetwork(describeNetwork(true));
+const restricted = prepareNetwork(description);
 const everything = ["queue://>", "topic://>"];
 const prices = "topic://prices.eu";
 const advisory = "topic://ActiveMQ.Advisory.Queue";
@@ -155,7 +155,7 @@ it("keeps a connection and a durable subscription from another role", async () =
     lacking(prices),
   );
 
-  // These events skip the client's own checks, as those of an older client do.
+  // These events skip the client's own checks.
   await other.subscribe("news", ignore);
   await other.ready();
   const { events, stateStore, config } = await role.openContext();
@@ -167,7 +167,7 @@ it("keeps a connection and a durable subscription from another role", async () =
     ...[
       { connection: owner.id, consumers: [], closed: true },
       { connection: other.id, consumers: [redefined], closed: false },
-      { connection: "older", consumers: [consumer], closed: false },
+      { connection: "unproven", consumers: [consumer], closed: false },
     ].map((state) => ({ event: "connection", state: { ...state, counter: 99 } })),
   ])
     await events.send([{ to: config.broker, event: event as ControlEvent }]);
@@ -177,7 +177,7 @@ it("keeps a connection and a durable subscription from another role", async () =
   expect(await read(owner.id)).toMatchObject({ closed: false });
   expect(await read(owner.id)).not.toHaveProperty("approvalToken");
   expect((await read(other.id))?.refused?.[0]?.why).toContain(`only a consumer of ${prices}`);
-  expect((await read("older"))?.refused).toMatchObject([{ missingGrant: prices }]);
+  expect((await read("unproven"))?.refused).toMatchObject([{ missingGrant: prices }]);
 
   await (await owner.subscribeDurable(prices, "audit", ignore, { selector: "a = 1" })).close();
   await owner.unsubscribe("audit");
@@ -187,13 +187,23 @@ it("keeps a connection and a durable subscription from another role", async () =
   await Promise.all([owner.close(), other.close()]);
 });
 
-it("strands no queue from before the setting, and admits consumers during the upgrade", async () => {
-  const { grant, deploy, calls } = await startEnforcedAccount(
-    prepareNetwork(describeNetwork(false)),
+it("strands no queue of an unrestricted 0.12, and admits consumers during the upgrade", async ({
+  skip,
+}) => {
+  skip(!hasCommit(releases["0.12"]), "The git history does not contain 0.12.");
+  const release = await loadRelease("0.12");
+  const unrestricted = release.prepareNetwork(description);
+  const modules = await release.loadFunctions();
+  const { grant, deploy, calls, principals } = await startEnforcedAccount(
+    unrestricted,
+    {},
+    modules,
   );
   const selection = { send: everything, consume: ["orders", "topic://prices.>", "topic://news"] };
   const role = grant("app", selection);
-  const connection = await role.connect();
+  const statements = release.listStatements(unrestricted.network, selection);
+  principals.set(role.token, { ...(principals.get(role.token) as Principal), statements });
+  const connection = await release.connect({ ...role.options, ...role.at(), clientID: "app" });
   const received: string[] = [];
   const note = (name: string) => () => void received.push(name);
   await connection.consume("orders", note("private"), { exclusive: true });
@@ -204,6 +214,8 @@ it("strands no queue from before the setting, and admits consumers during the up
   await connection.publish("prices.us", "x");
   expect(JSON.stringify(calls)).not.toMatch(/approval#|approvalToken|spanmq:consume/);
 
+  // The next deployment loads the functions of this version.
+  for (const entry of Object.keys(modules)) delete modules[entry];
   await deploy(restricted);
   await connection.subscribe("news", note("meanwhile"));
   await connection.ready();
@@ -320,7 +332,7 @@ it("refuses a connection id that starts the name of a bridge's queue", () => {
   const source = { broker: "us", destination: prices };
   const target = { broker: "eu", destination: "queue://orders" };
   const bridge = { name: "copy", source, target, qualityOfServiceMode: "DUPLICATES_OK" };
-  const input = { network: "shop", ...describeNetwork(true), jmsBridges: [bridge] };
+  const input = { network: "shop", ...description, jmsBridges: [bridge] };
   const config = parseNetworkOrThrow(input, "000000000000");
   const state = { connection: connectionId("bridge"), counter: 1, consumers: [], closed: false };
   expect(findOwnerRefusal(config, undefined, state)).toContain("reserved for a bridge");

@@ -23,7 +23,7 @@ const withStandby = prepare(
 
 function prepare(sharedPolicies: object[], primaryPolicies: object[] = []) {
   return prepareNetwork({
-    deployment: { stableMessageIds: true },
+    bestEffortFifoQueues: ["ledger.fifo"],
     defaults: {
       queues: ["jobs", "other", "fast", "ledger.fifo", "sync", "async", "ActiveMQ.DLQ"],
       topics: ["news", "news.fifo", "sync", "async"],

@@ -15,14 +15,11 @@ type World = Awaited<ReturnType<typeof startVerifyWorld>>;
 const deletionMs = 300_000;
 const us = { region: "us-east-1" };
 const eu = { region: "eu-west-1" };
-const deployment = { restrictCommands: true, restrictConsumers: true };
 const mutual = {
-  deployment,
   brokers: { us, eu },
   links: [{ link: "us <-> eu", standby: "sync" }],
 };
 const protecting = (destination: string) => ({
-  deployment,
   brokers: { us: { ...us, destinationPolicies: [{ destination, standby: { broker: "eu" } }] }, eu },
   links: ["us <-> eu"],
 });

@@ -9,10 +9,8 @@ import { listChecks, roleArn, roleToken, startVerifyWorld } from "./verify-world
 const deletionMs = 300_000;
 const us = { region: "us-east-1" };
 const eu = { region: "eu-west-1" };
-const deployment = { restrictCommands: true, restrictConsumers: true };
-const linked = { deployment, brokers: { us, eu }, links: ["us <-> eu"] };
+const linked = { brokers: { us, eu }, links: ["us <-> eu"] };
 const alone = {
-  deployment,
   brokers: { us: { ...us, autoCreateDestinations: ["queue://>", "topic://>"] } },
 };
 
@@ -62,8 +60,8 @@ test("fails if dispatch may not send, and removes the destinations", async () =>
   expect(world.listResources()).toEqual(before);
 });
 
-test("leaves no dead letters after a failure, although the edition keeps NON_PERSISTENT ones", async () => {
-  const world = await startVerifyWorld({ ...linked, edition: 2027 });
+test("leaves no dead letters after a failure, although the default policy keeps NON_PERSISTENT ones", async () => {
+  const world = await startVerifyWorld(linked);
   const restore = world.revoke("spanmq-shop-eu-dispatch", "sqs:SendMessage");
   const running = world.verify("-b", "us", "--timeout", "25s");
   await sleep(70_000);
@@ -179,7 +177,6 @@ test("removes destinations that have a standby in a mesh, and cleans up third br
     standby: { broker: "eu", mode: "sync" },
   }));
   const world = await startVerifyWorld({
-    deployment,
     brokers: { us: { ...us, destinationPolicies }, eu, ap: { region: "ap-south-1" } },
     links: ["us <-> eu", "eu <-> ap", "us <-> ap"].map((link) => ({ link, networkTTL: 2 })),
   });

@@ -13,6 +13,7 @@ import { connectHealthAdmin, eu, expectPermitted, us } from "./health/network.ts
 const minuteMs = 60_000;
 const input = {
   network: "n",
+  bestEffortFifoQueues: ["orders.fifo"],
   deployment: { alarmTopic: "alarms" },
   brokers: {
     us: {

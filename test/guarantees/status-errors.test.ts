@@ -15,7 +15,7 @@ import { watchAlarms } from "./health/alarms.ts";
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const input = {
   network: "shop",
-  deployment: { alarmTopic: "alarms", alarmOnErrors: true },
+  deployment: { alarmTopic: "alarms" },
   brokers: {
     us: {
       region: regions.us,

@@ -43,6 +43,7 @@ function synthesiseNetwork(plan: Plan): readonly Stack[] {
     defaults: {
       queues: flows.filter((flow) => !isTopic(flow)).map(getName),
       topics: flows.filter(isTopic).map(getName),
+      // The permissive base policy would turn this off.
       policy: { replayWhenNoConsumers: true },
     },
     brokers: { us: describeBroker(plan, "us"), eu: describeBroker(plan, "eu") },

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { withBasePolicy } from "../support/base-policy.ts";
 import { seed } from "../support/seed.ts";
 import { generateScenario } from "./generate/scenario.ts";
 import { checkScenario, simulateRuns } from "./run.ts";
@@ -10,21 +11,20 @@ describe(`random scenarios on random networks, seed ${seed}`, () => {
   });
 });
 
-/** These seeds found their races in networks without an edition. */
-function checkWithoutEdition(at: number) {
+/** These seeds found their races under the permissive base policy. */
+function checkPermissive(at: number) {
   const scenario = generateScenario(at);
-  const { edition: _, ...network } = scenario.network;
-  return checkScenario({ ...scenario, network });
+  return checkScenario({ ...scenario, network: withBasePolicy(scenario.network, "permissive") });
 }
 
 test("a handover whose count falls once takes longer than ten minutes, and then ends", async () => {
-  expect(await checkWithoutEdition(793128)).toEqual([]);
+  expect(await checkPermissive(793128)).toEqual([]);
 });
 
 test("a stalled link takes its messages again once its breaker has closed", async () => {
-  expect(await checkWithoutEdition(59463)).toEqual([]);
+  expect(await checkPermissive(59463)).toEqual([]);
 });
 
 test("a ring of brokers forgets the selector of a subscriber that has left", async () => {
-  expect(await checkWithoutEdition(108302)).toEqual([]);
+  expect(await checkPermissive(108302)).toEqual([]);
 });

@@ -94,7 +94,7 @@ export function createBranch(
     };
     const { config } = net.broker(at);
     const host: TransactionHost = {
-      context: { id: connectionId(at), config, requireFeature() {}, onProblem() {} },
+      context: { id: connectionId(at), config, onProblem() {} },
       createStore: () => store,
     };
     const send = (name: string, text: string, options: SendOptions = {}) =>

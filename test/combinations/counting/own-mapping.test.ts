@@ -149,8 +149,7 @@ test.for(["is denied", "hangs"])(
   },
 );
 
-/** Before 0.8, a function's policy did not allow `dynamodb:UpdateItem`. */
-async function startWithOlderPolicy(handler: Handler) {
+async function startWithoutUpdateItem(handler: Handler) {
   const started = await start("jobs", handler);
   const { principals, role } = started;
   const principal = principals.get(role.token);
@@ -161,17 +160,17 @@ async function startWithOlderPolicy(handler: Handler) {
   return started;
 }
 
-test("with an older policy, retries beyond the limit and names the missing grant", async () => {
+test("without dynamodb:UpdateItem, retries beyond the limit and names the missing grant", async () => {
   const handler = vi.fn<Handler>(({ deliveryCount }) => deliveryCount < 7 && fail());
-  const { send, waitMinutes, role } = await startWithOlderPolicy(handler);
+  const { send, waitMinutes, role } = await startWithoutUpdateItem(handler);
   await send(1);
   expect(await waitMinutes(26)).toEqual([]);
   expect(handler).toHaveBeenCalledTimes(7);
   expect(role.problems[0]?.message).toMatch(/could not count.*may update .*audit/);
 });
 
-test("with an older policy, dead-letters a failing message before SQS would delete it", async () => {
-  const { send, waitMinutes } = await startWithOlderPolicy(fail);
+test("without dynamodb:UpdateItem, dead-letters a failing message before SQS would delete it", async () => {
+  const { send, waitMinutes } = await startWithoutUpdateItem(fail);
   await send(1);
   await waitMinutes(1);
   const { clock } = setTimeout as unknown as { clock: Clock };

@@ -11,14 +11,10 @@ import { awsError, startOnVirtualClock } from "./held-setup.ts";
 
 const failure = awsError("InternalError", "server");
 
-async function start(
-  options: Partial<GatewayOptions> = {},
-  { stableMessageIds = true, sdkRetries = false } = {},
-) {
+async function start(options: Partial<GatewayOptions> = {}, { sdkRetries = false } = {}) {
   const broker = {
     topics: ["news", "news.fifo", "unaudited"],
     largeMessages: true,
-    deployment: { stableMessageIds },
     destinationPolicies: [{ destination: "topic://unaudited", enableAudit: false }],
   };
   const setup = await startOnVirtualClock(options, { broker, sdkRetries });
@@ -119,8 +115,8 @@ describe("a message that waits", () => {
 });
 
 describe("a publish whose answers are lost", () => {
-  test.for([true, false])("arrives at most four times (stableMessageIds: %s)", async (isStable) => {
-    const setup = await start({}, { stableMessageIds: isStable, sdkRetries: true });
+  test("arrives at most four times, with one id", async () => {
+    const setup = await start({}, { sdkRetries: true });
     const bodies = await setup.drain("topic://news");
     const messages = await setup.handle("subscribe", "news");
     const calls = setup.intercept((call, ms) => (ms < 15_000 ? setup.loseAnswer(call) : undefined));
@@ -130,7 +126,7 @@ describe("a publish whose answers are lost", () => {
     expect(calls.filter(({ service }) => service === "sns")).toHaveLength(3);
     expect(bodies.length).toBeGreaterThan(0);
     expect(bodies.length).toBeLessThanOrEqual(4);
-    expect(new Set(messages.map(({ id }) => id)).size).toBe(isStable ? 1 : 4);
+    expect(new Set(messages.map(({ id }) => id)).size).toBe(1);
   });
 
   test("keeps its route and deduplication id on a FIFO topic", async () => {

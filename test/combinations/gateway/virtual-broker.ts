@@ -17,7 +17,6 @@ const us = {
   queues: ["replies", "answers"],
   topics: ["prices", "news", "ordered.fifo"],
   largeMessages: true,
-  deployment: { restrictConsumers: true },
   destinationPolicies: [
     { destination: "topic://>", redeliveryPolicy: { maximumRedeliveries: 1 } },
     { destination: "topic://news", redeliveryPolicy: { initialRedeliveryDelay: 60_000 } },

@@ -58,7 +58,7 @@ test("a running network adopts a link's standby and removes it again", {
   const roles = deployGrants(none);
   const connections = await Promise.all(roles.map((role, index) => role.connect(brokers[index])));
   for (const connection of connections) {
-    onTestFinished(connection.close);
+    onTestFinished(() => connection.close());
     for (const queue of selection.consume) await connection.consume(queue, record);
   }
 

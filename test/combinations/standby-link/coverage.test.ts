@@ -56,7 +56,7 @@ async function start(changes: object = {}) {
   async function consumeAtEu(...queues: string[]): Promise<string[]> {
     const texts: string[] = [];
     const connection = await role.connect("eu");
-    onTestFinished(connection.close);
+    onTestFinished(() => connection.close());
     for (const queue of queues)
       await connection.consume(queue, ({ text }) => void texts.push(text));
     await sleep(30_000);

@@ -29,6 +29,7 @@ const subscriber = eu.queueArn("subscriber");
 
 const input: NetworkInput = {
   network: "n",
+  bestEffortFifoQueues: ["orders.fifo"],
   deployment: { alarmTopic: "alarms" },
   brokers: {
     us: {

@@ -16,7 +16,6 @@ import { type Delivery, type Protocol, runWithFailover, sessions } from "./sessi
 
 const input = {
   network: "shop",
-  deployment: { restrictConsumers: true },
   defaults: { topics: ["prices", "audit"] },
   brokers: {
     us: { region: regions.us, autoCreateDestinations: ["queue://*"] },

@@ -2,12 +2,12 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { extractRelease, hasCommit, releases } from "../../support/release.ts";
+import { extractRelease, hasCommit, latestVersion, releases } from "../../support/release.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { minuteMs } from "../cases.ts";
 import { createBodies, type Modules, pair, regions, startWorld, threeRegions } from "./world.ts";
 
-const hasHistory = hasCommit(releases["0.9"]);
+const hasHistory = hasCommit(releases[latestVersion]);
 const releasedModules: Modules = {};
 const sent = {
   event: createBodies("event", 5),
@@ -20,7 +20,7 @@ let checkout: string;
 beforeAll(async () => {
   checkout = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
   if (!hasHistory) return;
-  extractRelease(releases["0.9"], checkout);
+  extractRelease(releases[latestVersion], checkout);
   for (const name of ["dispatch", "control", "standby", "deployment"]) {
     const entry = `functions/${name}.entry.ts`;
     releasedModules[entry] = await import(join(checkout, entry));
@@ -30,37 +30,41 @@ beforeAll(async () => {
 afterAll(() => rmSync(checkout, { recursive: true }));
 
 test.for([
-  { name: "no broker", released: undefined, mayRepeat: [] },
-  { name: "the primary", released: regions.us, mayRepeat: ["event", "unrouted"] },
-  { name: "the standby", released: regions.eu, mayRepeat: ["job"] },
-  { name: "the third broker", released: regions.ap, mayRepeat: ["event"] },
-])("two outages lose nothing if $name runs 0.9", async ({ released, mayRepeat }, { skip }) => {
-  skip(released !== undefined && !hasHistory, "The git history does not contain 0.9.");
-  const world = await startWorld(threeRegions(), {
-    released: released ? { [released]: releasedModules } : {},
-  });
-  const { admin, us, eu, stop, resume, handle, handled } = world;
-  const waitUntilDue = await world.schedule(sent.event, 30);
-  await us.consume("jobs", ({ text }) => sleep(1_000).then(() => void handled.push(text)), {
-    concurrency: 1,
-  });
-  await Promise.all(sent.job.map((text) => us.send("jobs", text)));
-  await sleep(5_000);
+  { name: "no broker", released: undefined },
+  { name: "the primary", released: regions.us },
+  { name: "the standby", released: regions.eu },
+  { name: "the third broker", released: regions.ap },
+])(
+  "two outages lose and repeat nothing if $name runs the previous release",
+  async ({ released }, { skip }) => {
+    skip(
+      released !== undefined && !hasHistory,
+      `The git history does not contain ${latestVersion}.`,
+    );
+    const world = await startWorld(threeRegions(), {
+      released: released ? { [released]: releasedModules } : {},
+    });
+    const { admin, us, eu, stop, resume, handle, handled } = world;
+    const waitUntilDue = await world.schedule(sent.event, 30);
+    await us.consume("jobs", ({ text }) => sleep(1_000).then(() => void handled.push(text)), {
+      concurrency: 1,
+    });
+    await Promise.all(sent.job.map((text) => us.send("jobs", text)));
+    await sleep(5_000);
 
-  stop("us");
-  for (const text of sent.unrouted) await us.send("orders", text);
-  await admin.promote(pair);
-  await eu.consume("jobs", handle);
-  resume();
-  await sleep(2 * minuteMs);
-  stop("us");
-  for (const text of sent.relapse) await us.send("orders", text);
-  await sleep(3 * minuteMs);
-  resume();
-  await admin.endPromotion(pair);
-  await waitUntilDue();
+    stop("us");
+    for (const text of sent.unrouted) await us.send("orders", text);
+    await admin.promote(pair);
+    await eu.consume("jobs", handle);
+    resume();
+    await sleep(2 * minuteMs);
+    stop("us");
+    for (const text of sent.relapse) await us.send("orders", text);
+    await sleep(3 * minuteMs);
+    resume();
+    await admin.endPromotion(pair);
+    await waitUntilDue();
 
-  const repeats = handled.filter((text, index) => handled.indexOf(text) < index);
-  expect([...new Set(handled)].toSorted()).toEqual(Object.values(sent).flat());
-  expect(repeats.filter((text) => !mayRepeat.some((kind) => text.startsWith(kind)))).toEqual([]);
-});
+    expect(handled.toSorted()).toEqual(Object.values(sent).flat());
+  },
+);
