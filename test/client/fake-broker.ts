@@ -121,7 +121,6 @@ export class FakeBroker {
     cancellations: createMemoryCancellations(),
     openPartner: () => Promise.reject(new Error("this broker has no partner")),
     bodies: createMemoryBodies(),
-    requireFeature: () => {},
     verify: () => "valid",
     bridgeOwners: [],
     sqs: this as never,

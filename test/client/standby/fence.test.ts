@@ -18,6 +18,10 @@ const minuteMs = 60_000;
 const [a, b] = [brokerId("a"), brokerId("b")];
 const forced = { from: a, to: b, epoch: 5 };
 const postponed = { later: 15_000 };
+const grantsProblem = {
+  code: "STANDBY_CHECK_FAILED",
+  message: expect.stringContaining("deploy this consumer's grants"),
+};
 const failures = {
   down: { $fault: "server" },
   denied: { name: "AccessDeniedException" },
@@ -169,6 +173,13 @@ describe("asking the standby", () => {
     expect(listCodes()).toEqual(["STANDBY_CHECK_FAILED"]);
   });
 
+  test("delivers and reports if the standby denies the read, while the primary has been up", async () => {
+    const { standby, problems, check } = setUp();
+    standby.state = "denied";
+    expect(await check()).toBeUndefined();
+    expect(problems).toMatchObject([grantsProblem]);
+  });
+
   test("reports a standby that fails now and then every ten minutes, in one line", async () => {
     const { standby, problems, check } = setUp();
     for (let round = 0; round < 30; round += 1) {
@@ -204,7 +215,7 @@ describe("asking the standby", () => {
 });
 
 describe("a standby that does not answer after the primary's downtime", () => {
-  test.for(["down", "hanging", "throttled"] as const)(
+  test.for(["down", "hanging", "throttled", "denied"] as const)(
     "holds old messages while it is %s",
     async (failure) => {
       const { standby, check, listCodes } = setUpCutOff();
@@ -247,22 +258,11 @@ describe("a standby that does not answer after the primary's downtime", () => {
     expect(await Promise.all([first, check()])).toEqual([postponed, postponed]);
   });
 
-  test.for([
-    ["the standby denies the read", "denied", "up", "deploy this consumer's grants"],
-    [
-      "the primary denies the read of its uptime",
-      "down",
-      "denied",
-      "deploy this consumer's grants",
-    ],
-  ] as const)("delivers and reports if %s", async ([, atStandby, atPrimary, advice]) => {
-    const { standby, uptime, problems, check } = setUpCutOff();
-    standby.state = atStandby;
-    uptime.state = atPrimary;
+  test("delivers and reports if the primary denies the read of its uptime", async () => {
+    const { uptime, problems, check } = setUpCutOff();
+    uptime.state = "denied";
     expect(await check()).toBeUndefined();
-    expect(problems).toMatchObject([
-      { code: "STANDBY_CHECK_FAILED", message: expect.stringContaining(advice) },
-    ]);
+    expect(problems).toMatchObject([grantsProblem]);
   });
 
   test.for([
