@@ -66,5 +66,5 @@ function isDescribed(declaration: DeclarationReflection): boolean {
 
 /** A tag such as `@default` does not say what the member is for. */
 function hasSummary({ comment }: Reflection): boolean {
-  return !!comment && (comment.summary.length > 0 || !!comment.getTag("@deprecated"));
+  return !!comment && comment.summary.length > 0;
 }

@@ -41,7 +41,7 @@ function boostDocument(id: string, term: string): number {
   if (/activemq|amqp|bridge|differences|gateway|jms|openwire|stomp|walkthrough/.test(page))
     return page.startsWith("design/") ? 0.2 : 0.6;
   if (/^(concepts|guides\/|operations\/(?!upgrading))/.test(page)) return 1;
-  if (/^(reference\/(?!editions)|operations\/upgrading\.)/.test(page)) return 0.8;
+  if (/^(reference|operations)\//.test(page)) return 0.8;
   // In the API reference, the section that declares a name ranks above those that only use it.
   return id.includes(`#${term}`) ? 0.3 : 0.2;
 }

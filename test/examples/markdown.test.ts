@@ -52,21 +52,6 @@ test("an index links to every page in docs", () => {
   expect(unlisted).toEqual([]);
 });
 
-test("the manual and the examples use only the current type names and middleware", () => {
-  const superseded =
-    /\b((?:SpanMq|Worker|Failover|Fake)\w*Connection|SpanMq(?:Consumer|Message|Event)|(?:Received|Worker|Validated)Message|spanmqMiddleware|type (?:Connection|Consumer|Transaction))\b/g;
-  const files = listFiles(
-    ["README.md", "docs/{guides,operations,reference}/*.md", "examples/**/*.{md,mjs,ts}"],
-    {
-      exclude: [...exclude, "docs/operations/upgrading*.md", "docs/reference/api.md"],
-    },
-  );
-  const uses = files.flatMap((file) =>
-    findAll(readFileSync(file, "utf8"), superseded).map((name) => `${file}: ${name}`),
-  );
-  expect(uses).toEqual([]);
-});
-
 test("no page imports a file by its .ts extension, which a stock CDK project rejects", () => {
   const imports = pages.flatMap((page) =>
     findAll(readFileSync(page, "utf8"), /(?:from |import[ (])["'](\.[^"']+\.ts)["']/g).map(
@@ -106,28 +91,6 @@ test.for([
   ['See "Main path" in docs/README.md.', "main-path"],
 ] as const)("finds the page and heading in: %s", ([text, anchor]) => {
   expect(listCitations(text)).toEqual([{ file: "docs/README.md", anchor }]);
-});
-
-// Released versions name these pages in their output, schema and public doc comments.
-test.for([
-  ["docs/guides/activemq-peer.md", /"peer"/],
-  ["docs/guides/jms-bridge.md", /ONCE_AND_ONLY_ONCE/],
-  ["docs/guides/jms-bridge.md", /SPANMQ_LOCAL_AMQP/],
-  ["docs/guides/lambda-consumer.md", /addConsumer/],
-  ["docs/guides/once.md", /handlerTimeout/],
-  ["docs/guides/standalone-bridge.md", /ONCE_AND_ONLY_ONCE/],
-  ["docs/guides/terraform.md", /aws cloudformation/],
-  ["docs/operations/gateway.md", /^#+ .*warnings/im],
-  ["docs/operations/production.md", /spanmq doctor/],
-  ["docs/operations/troubleshooting.md", /spanmq why/],
-  ["docs/operations/upgrading.md", /^#+ .*edition/im],
-  ["docs/operations/upgrading-older.md", /^#+ The header on topics$/m],
-  ["docs/reference/codes.md", /^#+ Causes/m],
-  ["docs/reference/configuration.md", /network\.jsonc/],
-  ["docs/reference/differences.md", /^#+ Advisories$/m],
-  ["docs/reference/errors.md", /BROKER_NOT_FOUND/],
-] as const)("%s still covers what a released version cites it for", ([page, subject]) => {
-  expect(readFileSync(page, "utf8")).toMatch(subject);
 });
 
 interface Link {

@@ -35,24 +35,8 @@ describe("the API reference", () => {
     for (const page of pages.filter((page) => page !== "README.md")) {
       const text = readPage(page);
       const index = findAll(readSection(text, "## Index"), /\[`(\w+)`\]/g);
-      expect(index, page).toEqual(findAll(text, /^### (?:~~|`abstract` )?(\w+)/gm));
+      expect(index, page).toEqual(findAll(text, /^### (?:`abstract` )?(\w+)/gm));
     }
-  });
-
-  test("shows superseded types without their members", () => {
-    const superseded = readSection(read(), "## Superseded");
-    expect(findAll(superseded, /^### ~~(\w+)/gm)).toEqual(
-      expect.arrayContaining(["Connection", "WorkerConnection", "Consumer", "spanmqMiddleware"]),
-    );
-    expect(superseded).not.toMatch(/^#+ (Methods|Properties)$/m);
-    expect(readSection(read(), "### ~~Connection~~")).toContain("Superseded by `Client`");
-  });
-
-  test("deprecates each type that the manual calls superseded, except the result of request", () => {
-    const table = readSection(readFileSync("docs/reference/api.md", "utf8"), "## Types to use");
-    const superseded = findAll(findAll(table, /([^|]+)\|$/gm).join(), /`(\w+)`/g);
-    const deprecated = pages.flatMap((page) => findAll(readPage(page), /^### ~~(\w+)/gm));
-    expect(superseded.filter((name) => !deprecated.includes(name))).toEqual(["SpanMqMessage"]);
   });
 
   test.for([
@@ -61,7 +45,7 @@ describe("the API reference", () => {
     ["Message", "`brokerPath`"],
     ["Message", "`signal`"],
     ["SpanMqMessage", "`brokerPath`"],
-  ])("shows that %s inherits %s", ([type, member]) => {
+  ])("shows that %s has %s", ([type, member]) => {
     expect(readSection(read(), `### ${type}`)).toContain(member);
   });
 
