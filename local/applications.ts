@@ -1,38 +1,20 @@
 import { sha256 } from "../aws/crypto/keys.ts";
-import type { Client, ConnectOptions } from "../client/index.ts";
+import type { Client } from "../client/index.ts";
 import { explainMissingEntry, findEntry, getEntryQueueName } from "../core/config/entry-queues.ts";
 import type { BrokerDefinition, Network } from "../core/config/network.ts";
 import { getBrokerAddresses } from "../core/destination/addresses.ts";
 import { toDestination } from "../core/destination/destination.ts";
+import type { LocalNetwork } from "./network-api.ts";
 import type { Runtime } from "./runtime.ts";
-
-/** Connects a test's own code to a local network. */
-export interface ApplicationAccess {
-  /**
-   * Connects a client to a broker. The network's `stop` closes the connection, so a failed test
-   * leaves no consumer running.
-   *
-   * @throws If the network has no such broker.
-   */
-  connect(broker: string, options?: LocalConnectOptions): Promise<Client>;
-  /**
-   * Returns the URL of a destination's entry queue, for an SQS client from `clientsFor`.
-   *
-   * @throws If the network has no such broker, or the destination has no entry queue there.
-   */
-  entryUrl(broker: string, destination: string): string;
-}
-
-/** The options of `connect`, except those that select a broker. */
-export type LocalConnectOptions = Omit<ConnectOptions, "network" | "broker" | "region" | "env">;
 
 /** Aborts running handlers almost at once, because their messages are about to be discarded. */
 const closeTimeoutMs = 100;
 
+/** Connects a test's own code to a local network. */
 export function createApplicationAccess(
   { network, brokers }: Network,
-  runtime: Runtime,
-): ApplicationAccess & { closeConnections(): Promise<unknown> } {
+  runtime: Pick<Runtime, "endpoints" | "environmentFor">,
+): Pick<LocalNetwork, "connect" | "entryUrl"> & { closeConnections(): Promise<unknown> } {
   const connections: Promise<Client>[] = [];
   function getBroker(name: string): BrokerDefinition {
     const broker = brokers.find(({ id }) => id === name);

@@ -8,7 +8,7 @@ import { startServices } from "./services/server.ts";
 
 /** The emulated AWS services that a network needs, running in this process. */
 export interface EmbeddedAws {
-  readonly endpoints: Required<Endpoints>;
+  readonly endpoints: Endpoints;
   readonly outages: Outages;
   readonly functions: Functions;
   readonly eventSources: EventSources;
@@ -46,7 +46,7 @@ export async function startAws(
   });
   const { sqs, sns, dynamodb, s3 } = emulators;
   const direct = { sqs, sns, dynamodb, s3, ssm: services.address, lambda: services.address };
-  const endpoints = { s3, ...(await intercept(direct)) };
+  const endpoints = await intercept(direct);
   const stopCollecting = services.metrics.collect(endpoints.ssm);
   const stopPublishing = emulators.publishMetrics((name, values) =>
     services.metrics.addQueueSample(name, values),

@@ -37,21 +37,22 @@ export interface EmulatorOptions {
   readonly depthLagSeconds?: number | undefined;
   readonly realistic?: boolean | { readonly seed: number } | undefined;
   readonly outages?: Outages;
-  readonly sharedTables?: ReadonlySet<string> | undefined;
+  /** An app's tables that have replicas. All regions share them. */
+  readonly globalTables?: ReadonlySet<string> | undefined;
 }
 
 /**
  * Starts the SQS, SNS and S3 emulator (fauxqs) on `port` and the DynamoDB emulator (dynalite) on
  * the next port. By default both use free ports.
  *
- * Each request's signature selects its region. Without `sharedTables`, all regions share all tables.
+ * Each request's signature selects its region.
  */
 export async function startEmulators({
   port = 0,
   onDeadLetter,
   depthLagSeconds = 0,
   outages = new Outages(),
-  sharedTables,
+  globalTables,
   realistic,
 }: EmulatorOptions = {}): Promise<Emulators> {
   allowSupplementaryCharacters();
@@ -77,7 +78,7 @@ export async function startEmulators({
   supportLargeMessages(fauxqs, outages, bucketRegions);
   // As in `listen`, idle connections stay open.
   fauxqs.server.keepAliveTimeout = 0;
-  const database = createDynamoServer(sharedTables);
+  const database = createDynamoServer(globalTables);
   addOutageGate(database, outages);
   for (const server of [fauxqs.server, database]) refuseOtherSites(server);
   const messaging = await explainPortConflict(port, () =>

@@ -63,7 +63,7 @@ export function startOutboxSweep(options: LocalSweepOptions): LocalSweep {
   };
 }
 
-/** All local regions share the table, so another broker's commit is not a problem here. */
+/** The brokers of a region share the table, so another broker's commit is not a problem here. */
 function limitToBroker(outbox: Outbox, broker: string): Outbox {
   const { store } = outbox;
   async function read(key: string): ReturnType<typeof store.read> {

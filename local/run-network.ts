@@ -15,7 +15,7 @@ import type { LocalNetwork, NetworkOptions } from "./network-api.ts";
 import { startOutboxSweep } from "./outbox-sweep.ts";
 import { Warnings } from "./output/warnings.ts";
 import { waitForRouting } from "./readiness.ts";
-import { type Runtime, type RuntimeWithOutages, startRuntime } from "./runtime.ts";
+import { type Runtime, startRuntime } from "./runtime.ts";
 import type { Operations } from "./services/other-services.ts";
 import { createStandIns } from "./stand-ins.ts";
 import { createOnceTable, createTable } from "./tables.ts";
@@ -31,12 +31,12 @@ interface NetworkPlan {
   readonly otherNetworks?: readonly Network[];
   readonly stacks: readonly Stack[];
   readonly runner: FunctionRunner;
-  /** If set, each region has its own tables, except for these. */
-  readonly sharedTables?: Set<string>;
+  /** An app's tables that have replicas. All regions share them. */
+  readonly globalTables?: ReadonlySet<string>;
   /** The AWS calls that only an app has. */
   readonly operations?: Operations;
   /** Runs once the brokers and tables exist. */
-  readonly finishStart: (warmUp: RuntimeWithOutages["warmUp"]) => Promise<void>;
+  readonly finishStart: (warmUp: Runtime["warmUp"]) => Promise<void>;
   /** Also runs if the start fails. */
   readonly beforeStop?: () => Promise<void>;
 }
@@ -52,7 +52,7 @@ export async function runNetwork(
   plan: NetworkPlan,
   options: NetworkOptions,
 ): Promise<LocalNetwork> {
-  const { network, configured, otherNetworks = [], stacks, sharedTables } = plan;
+  const { network, configured, otherNetworks = [], stacks } = plan;
   const { host, deliveries } = plan.runner;
   const {
     progress = () => {},
@@ -70,7 +70,7 @@ export async function runNetwork(
   );
   const { outages, warmUp, ...runtime } = await startRuntime(stacks, {
     ...options,
-    sharedTables,
+    globalTables: plan.globalTables,
     operations: plan.operations,
     // Brokers use their existing resources from the start, so those always get stand-ins.
     async prepare(clientsFor) {
@@ -106,14 +106,15 @@ export async function runNetwork(
     if (options.tick !== false) await startUptimeRecords(stores);
     for (const record of await Promise.all(stores.map(readBrokerRecord)))
       if (record) deliveries.addBroker(record.config, runtime.endpoints);
-    // All regions share the tables that the options name.
-    const { dynamodb } = runtime.clientsFor("us-east-1");
     const gatewayOptions = gateway === true ? {} : gateway || undefined;
     const onceTables = new Set([onceTable, gatewayOptions?.transactionTable]);
-    for (const name of [...onceTables, ...tables.map((table) => table.name)])
-      if (name) sharedTables?.add(name);
-    for (const name of onceTables) if (name) await createOnceTable(dynamodb, name);
-    for (const table of tables) await createTable(dynamodb, table);
+    const regions = new Set(stacks.map(({ region }) => region));
+    for (const name of onceTables)
+      for (const region of regions)
+        if (name) await createOnceTable(runtime.clientsFor(region).dynamodb, name);
+    for (const table of tables)
+      for (const region of table.region === undefined ? regions : [table.region])
+        await createTable(runtime.clientsFor(region).dynamodb, table);
     await plan.finishStart(warmUp);
     if (gatewayOptions)
       gateways = await startGateways(network.network, network.brokers, runtime, gatewayOptions);
@@ -179,7 +180,10 @@ export function createFunctionRunner(
   return { host, deliveries, warnings };
 }
 
-function openStateStores({ network, brokers }: Network, runtime: Runtime): StateStore[] {
+function openStateStores(
+  { network, brokers }: Network,
+  runtime: Pick<Runtime, "clientsFor">,
+): StateStore[] {
   return brokers.map((broker) =>
     createDynamoStateStore({
       dynamo: runtime.clientsFor(broker.region).dynamodb,

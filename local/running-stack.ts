@@ -70,7 +70,7 @@ export async function startStack(
   const schedules = (tick ? context.schedules : polls).map((schedule) =>
     startSchedule(schedule, () => {
       const { functionArn, input } = schedule;
-      if (!functions.isAtLimit?.(functionArn)) functions.invokeAsync(functionArn, input);
+      if (!functions.isAtLimit(functionArn)) functions.invokeAsync(functionArn, input);
     }),
   );
   return {

@@ -31,8 +31,10 @@ export interface RuntimeOptions {
    * @default false
    */
   readonly realistic?: boolean | { readonly seed: number } | undefined;
-  /** If set, each region has its own tables, except for these. @default all tables are shared */
-  readonly sharedTables?: ReadonlySet<string> | undefined;
+  /** An app's tables that have replicas. All regions share them. */
+  readonly globalTables?: ReadonlySet<string> | undefined;
+  /** The AWS calls that only an app has. */
+  readonly operations?: Operations | undefined;
   /** Called after each stack is deployed. */
   readonly onStack?: (stack: Stack) => void;
 }
@@ -51,9 +53,6 @@ export interface Runtime {
   failures(): readonly Failure[];
   /** Stops polls and schedules, waits for running handlers and closes every socket. */
   stop(): Promise<void>;
-}
-
-export interface RuntimeWithOutages extends Runtime {
   /** The state of drills. */
   readonly outages: Outages;
   /** Starts an instance of a function now, and rejects if that fails. */
@@ -66,8 +65,8 @@ export interface RuntimeWithOutages extends Runtime {
  */
 export async function startRuntime(
   stacks: readonly Stack[],
-  options: RuntimeOptions & { readonly operations?: Operations | undefined } = {},
-): Promise<RuntimeWithOutages> {
+  options: RuntimeOptions = {},
+): Promise<Runtime> {
   const { tick = true, load = loadHandler, prepare, onStack } = options;
   const aws = await startAws(options);
   const runningStacks = new Map<Stack, RunningStack>();

@@ -46,7 +46,7 @@ export async function startApp(appOptions: AppOptions): Promise<{
       onActivity?.({ ...request, broker });
     },
   });
-  const { apis, rules, secrets, operations, omissions, outputs, sharedTables } = deployment;
+  const { apis, rules, secrets, operations, omissions, outputs, globalTables } = deployment;
   const stacks: Stack[] = [];
   for (const each of [network, ...otherNetworks])
     stacks.push(...(await synthesiseImportedBrokers(each, assembly, options)));
@@ -62,7 +62,7 @@ export async function startApp(appOptions: AppOptions): Promise<{
       otherNetworks,
       stacks,
       runner,
-      sharedTables,
+      globalTables,
       operations,
       finishStart: async () => deployment.finish(),
       beforeStop() {

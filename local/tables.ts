@@ -7,14 +7,14 @@ import {
 
 /** An application's DynamoDB table. For indexes or other key types, create it with the SDK. */
 export interface LocalTable {
-  /**
-   * Must differ from those of the other tables, including `onceTable`. All regions share the table.
-   */
+  /** Must differ from those of the region's other tables, including `onceTable`. */
   readonly name: string;
   /** The name of a string attribute. */
   readonly partitionKey: string;
   /** The name of a string attribute. @default no sort key */
   readonly sortKey?: string;
+  /** The only region that has the table. @default each region of the network gets its own */
+  readonly region?: string;
 }
 
 export function createTable(dynamo: DynamoDBClient, table: LocalTable): Promise<void> {

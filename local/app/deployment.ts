@@ -44,7 +44,7 @@ export class AppDeployment {
   /** By the stack's path and the output's name. */
   readonly outputs: Record<string, Record<string, string>> = {};
   /** The tables that have replicas. */
-  readonly sharedTables: Set<string> = new Set();
+  readonly globalTables: Set<string> = new Set();
   readonly functions: AppFunctions;
   readonly apis: AppApis;
   readonly rules: AppEventRules;
@@ -72,7 +72,7 @@ export class AppDeployment {
       ...this.apis.creators,
       ...this.rules.creators,
       ...this.secrets.creators,
-      ...getServiceCreators(this.functions, this.sharedTables, this.#sharedValues),
+      ...getServiceCreators(this.functions, this.globalTables, this.#sharedValues),
     };
   }
 

@@ -29,12 +29,12 @@ interface Container {
 
 export function getServiceCreators(
   functions: AppFunctions,
-  sharedTables: Set<string>,
+  globalTables: Set<string>,
   sharedValues: SharedValues,
 ): Creators {
   return {
-    "AWS::DynamoDB::Table": (table, context) => createTable(table, context, sharedTables),
-    "AWS::DynamoDB::GlobalTable": (table, context) => createTable(table, context, sharedTables),
+    "AWS::DynamoDB::Table": (table, context) => createTable(table, context, globalTables),
+    "AWS::DynamoDB::GlobalTable": (table, context) => createTable(table, context, globalTables),
     "AWS::SSM::Parameter": (resource, context) => createParameter(resource, context, sharedValues),
     "AWS::Lambda::EventSourceMapping": (source, context) => addMapping(source, context, functions),
     "AWS::SNS::Subscription": (source, context) => addSubscription(source, context, functions),
@@ -74,11 +74,11 @@ function createIfSupported(
 async function createTable(
   table: ResolvedResource<CreateTableInput & { readonly Replicas?: readonly object[] }>,
   context: StackContext,
-  sharedTables: Set<string>,
+  globalTables: Set<string>,
 ): Promise<CreatedResource> {
   const { properties } = table;
   const { TableName = generateName(context, table, 255), Replicas = [] } = properties;
-  if (Replicas.length > 1) sharedTables.add(TableName);
+  if (Replicas.length > 1) globalTables.add(TableName);
   const globalIndexes = properties.GlobalSecondaryIndexes?.filter(
     ({ IndexName, KeySchema = [] }) => {
       const isSupported =

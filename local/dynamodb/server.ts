@@ -6,26 +6,23 @@ import { declaresMoreThan, readBody } from "../http/read-body.ts";
 import { ServiceError } from "../http/service-error.ts";
 import { readErrorBody } from "./errors.ts";
 import { runInserts } from "./inserts.ts";
-import { createRegionalStore, createStore } from "./stores.ts";
+import { createRegionalStores } from "./stores.ts";
 import { Transactions } from "./transactions.ts";
 
 /** The limit of DynamoDB and dynalite. */
 const maxRequestMiB = 16;
 
 /**
- * Creates the DynamoDB emulator's server.
+ * Creates the DynamoDB emulator's server. A request's signature selects its region.
  *
- * @param sharedTables If set, each region has its own tables, except for these. Add a table's name
- *   before creating it.
+ * @param globalTables All regions share these tables. Add a table's name before creating it.
  */
-export function createDynamoServer(sharedTables?: ReadonlySet<string>): Server {
-  const shared = createStore();
-  if (!sharedTables) return serveStore(shared);
-  const serversByRegion = new Map<string | undefined, Server>();
+export function createDynamoServer(globalTables: ReadonlySet<string> = new Set()): Server {
+  const openStore = createRegionalStores(globalTables);
+  const serversByRegion = new Map<string, Server>();
   return createServer((request, response) => {
-    const region = readCredentialScope(request.headers.authorization)?.region;
-    const server =
-      serversByRegion.get(region) ?? serveStore(createRegionalStore(shared, sharedTables));
+    const region = readCredentialScope(request.headers.authorization)?.region ?? "us-east-1";
+    const server = serversByRegion.get(region) ?? serveStore(openStore(region));
     serversByRegion.set(region, server);
     server.emit("request", request, response);
   });

@@ -11,8 +11,8 @@ export interface Endpoints {
   readonly dynamodb: string;
   readonly ssm: string;
   readonly lambda: string;
-  /** Holds journals and large messages. `environmentFor` does not set its variable. */
-  readonly s3?: string;
+  /** Holds journals and large messages. */
+  readonly s3: string;
 }
 
 /** Returns the endpoints of a network that was started on a fixed port. */
@@ -23,12 +23,13 @@ export function endpointsForPort(port: number): Endpoints {
     sqs: messaging,
     sns: messaging,
     dynamodb: `http://127.0.0.1:${port + 1}`,
+    s3: messaging,
     ssm: services,
     lambda: services,
   };
 }
 
-/** Returns the environment variables that point an AWS SDK at the emulated services. */
+/** Returns the environment variables that point an AWS SDK at the emulated services, except S3. */
 export function environmentFor(
   endpoints: Endpoints,
   region: string,

@@ -52,7 +52,7 @@ export interface Functions {
   has(arn: string): boolean;
   getTimeoutSeconds(arn: string): number;
   /** Whether another queued invocation would have to wait for an instance. */
-  isAtLimit?(arn: string): boolean;
+  isAtLimit(arn: string): boolean;
   /** Performs a cold start now, and rejects if it fails. */
   warmUp(arn: string): Promise<void>;
   /**

@@ -45,7 +45,14 @@ beforeAll(async () => {
   local = startCli(["local", ...flags, "--port", "0", ...ports, "--json"], { cwd });
   endpoint = JSON.parse(await local.waitFor("stdout", "\n")).environment.AWS_ENDPOINT_URL_SQS;
   clients = clientsFor(
-    { sqs: endpoint, sns: endpoint, dynamodb: endpoint, ssm: endpoint, lambda: endpoint },
+    {
+      sqs: endpoint,
+      sns: endpoint,
+      dynamodb: endpoint,
+      s3: endpoint,
+      ssm: endpoint,
+      lambda: endpoint,
+    },
     region,
   );
 });

@@ -112,15 +112,9 @@ test("5,000 concurrent sends all succeed over HTTP", async () => {
   expect(await Promise.all(bodies.map((body) => us.send("bulk", body)))).toEqual(bodies);
 });
 
-test("warns when a local connection names the wrong region", async () => {
-  const problems: Error[] = [];
-  await using _connection = await connect({
-    network: "test",
-    broker: "eu",
-    env: env("us"),
-    onProblem: (problem) => problems.push(problem),
+test("does not find a broker in the wrong region", async () => {
+  await expect(connect({ network: "test", broker: "eu", env: env("us") })).rejects.toMatchObject({
+    code: "BROKER_NOT_FOUND",
+    message: expect.stringContaining("us-east-1"),
   });
-  expect(problems).toMatchObject([
-    { code: "REGION_MISMATCH", message: expect.stringContaining("is in eu-west-1, not us-east-1") },
-  ]);
 });

@@ -74,7 +74,7 @@ const sendWork = (MessageBody: string) =>
 
 function createS3(region: string): S3Client {
   const credentials = { accessKeyId: "test", secretAccessKey: "test" };
-  return new S3Client({ region, endpoint: String(runtime.endpoints.s3), credentials });
+  return new S3Client({ region, endpoint: runtime.endpoints.s3, credentials });
 }
 
 /** Calls every service of a region, and returns the errors. */

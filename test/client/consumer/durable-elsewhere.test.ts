@@ -8,6 +8,7 @@ const endpoints = {
   sqs: unusedEndpoint,
   sns: unusedEndpoint,
   dynamodb: unusedEndpoint,
+  s3: unusedEndpoint,
   ssm: unusedEndpoint,
   lambda: unusedEndpoint,
 };

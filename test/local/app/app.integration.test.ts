@@ -135,7 +135,7 @@ test("gives a function its own settings, and none of the developer's", async () 
   });
 });
 
-test("keeps each region's tables apart, except replicas and those of the options", async () => {
+test("keeps each region's tables apart, except replicas", async () => {
   const Item = { id: { S: "1" }, owner: { S: "ada" } };
   const names = ["items", "users", "extra"];
   const { dynamodb } = app.clientsFor("us-east-1");
@@ -144,7 +144,7 @@ test("keeps each region's tables apart, except replicas and those of the options
   const scans = names.map((TableName) =>
     app.clientsFor("eu-west-1").dynamodb.send(new ScanCommand({ TableName })),
   );
-  expect((await Promise.all(scans)).map(({ Count }) => Count)).toEqual([0, 1, 1]);
+  expect((await Promise.all(scans)).map(({ Count }) => Count)).toEqual([0, 1, 0]);
   const query = new QueryCommand({
     TableName: "items",
     IndexName: "byOwner",

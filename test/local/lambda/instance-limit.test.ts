@@ -30,7 +30,7 @@ test("makes queued invocations of a function and its alias wait, with their mess
   release();
   expect(await Promise.all([...running, ...waiting])).toEqual([1, 2, 3, 4, 5]);
   expect(create).toHaveBeenCalledTimes(2);
-  expect(functions.isAtLimit?.(arn)).toBe(false);
+  expect(functions.isAtLimit(arn)).toBe(false);
 });
 
 test("lets a function invoke itself beyond the limit", async () => {

@@ -30,6 +30,7 @@ function createClients(region: string): Clients {
       sqs: unusedEndpoint,
       sns: unusedEndpoint,
       dynamodb: unusedEndpoint,
+      s3: unusedEndpoint,
       ssm: services.address,
       lambda: services.address,
     },

@@ -8,7 +8,14 @@ import { createResources } from "../../../local/template/create-resources.ts";
 import { readStack } from "../../../local/template/template.ts";
 
 const nowhere = "http://127.0.0.1:9";
-const endpoints = { sqs: nowhere, sns: nowhere, dynamodb: nowhere, ssm: nowhere, lambda: nowhere };
+const endpoints = {
+  sqs: nowhere,
+  sns: nowhere,
+  dynamodb: nowhere,
+  s3: nowhere,
+  ssm: nowhere,
+  lambda: nowhere,
+};
 
 async function getCreationError(resources: object): Promise<unknown> {
   const stack = readStack("stack-a", "eu-west-1", { Resources: resources });

@@ -62,7 +62,10 @@ export function createClients(env: Variables, region: string): AccountClients {
 /** Returns variables that send every call to an emulator. They inherit none of the user's. */
 export function getEmulatorVariables(url: string, folder: string): Variables {
   return {
-    ...environmentFor({ sqs: url, sns: url, dynamodb: url, ssm: url, lambda: url }, regions.us),
+    ...environmentFor(
+      { sqs: url, sns: url, dynamodb: url, s3: url, ssm: url, lambda: url },
+      regions.us,
+    ),
     AWS_ENDPOINT_URL: url,
     AWS_EC2_METADATA_DISABLED: "true",
     // Keeps the emulated account out of the user's CDK account cache.

@@ -24,6 +24,7 @@ export const endpoints: Endpoints = {
   sqs: unusedEndpoint,
   sns: unusedEndpoint,
   dynamodb: unusedEndpoint,
+  s3: unusedEndpoint,
   ssm: unusedEndpoint,
   lambda: unusedEndpoint,
 };
