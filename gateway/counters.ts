@@ -4,22 +4,22 @@ export interface GatewayCounters {
   sentCount: number;
   /** Messages from clients that the gateway rejected. */
   rejectedCount: number;
-  /** Sends that failed while no call of the client waited for them. Always set by the gateway. */
-  droppedCount?: number;
+  /** Sends that failed while no call of the client waited for them. */
+  droppedCount: number;
   /** Messages transferred to clients. */
   deliveredCount: number;
   /** Deliveries that clients accepted or committed. */
   acknowledgedCount: number;
-  /** With `deferDeletes`, committed messages that SQS did not delete. Always set by the gateway. */
-  failedDeleteCount?: number;
+  /** With `deferDeletes`, committed messages that SQS did not delete. */
+  failedDeleteCount: number;
   /** Transactions that clients committed. */
   commitCount: number;
   /** Transactions that were rolled back. */
   rollbackCount: number;
-  /** Commits that were written to `transactionTable`. Always set by the gateway. */
-  storedCommitCount?: number;
-  /** Messages deleted because an earlier commit had consumed them. Always set by the gateway. */
-  repeatedInputCount?: number;
+  /** Commits that were written to `transactionTable`. */
+  storedCommitCount: number;
+  /** Messages deleted because an earlier commit had consumed them. */
+  repeatedInputCount: number;
 }
 
 /** Totals for one ActiveMQ peer since the gateway started. */
@@ -32,8 +32,8 @@ export interface PeerCounters {
   refusedCount: number;
   /** Messages that the peer accepted. */
   forwardedCount: number;
-  /** Second copies of virtual destinations that were discarded. Always set by the gateway. */
-  discardedCopyCount?: number;
+  /** Second copies of virtual destinations that were discarded. */
+  discardedCopyCount: number;
 }
 
 export function createPeerCounters(): PeerCounters {
@@ -46,7 +46,7 @@ export function createPeerCounters(): PeerCounters {
   };
 }
 
-export function createCounters(): Required<GatewayCounters> {
+export function createCounters(): GatewayCounters {
   return {
     sentCount: 0,
     rejectedCount: 0,

@@ -18,8 +18,8 @@ export interface GatewayStatus {
   readonly openedCount: number;
   /** Connections that were closed for a failed login, a broken limit or a malformed frame. */
   readonly violationCount: number;
-  /** Connections that ended before the gateway had handled all their input. Always set. */
-  readonly lostInputCount?: number;
+  /** Connections that ended before the gateway had handled all their input. */
+  readonly lostInputCount: number;
   readonly counters: Readonly<GatewayCounters>;
   /** The commits whose messages the last sweep could not send. Set with `transactionTable`. */
   readonly overdueCommitCount?: number;
@@ -58,7 +58,7 @@ const definitions: readonly Definition[] = [
   [
     "lost_inputs_total",
     "Connections that ended with unread input.",
-    (report) => report.lostInputCount ?? 0,
+    (report) => report.lostInputCount,
   ],
   defineCounter("sentCount", "sent_messages_total", "Messages that AWS accepted."),
   defineCounter("rejectedCount", "rejected_messages_total", "Sends that failed."),

@@ -9,10 +9,13 @@ import { createStompProtocol } from "../stomp/protocol.ts";
 
 type Ports = Pick<GatewayOptions, "openwirePort" | "stompPort"> & { readonly port: number };
 
-interface Endpoints extends Ports {
+interface Endpoints {
   readonly url: string;
+  readonly port: number;
   readonly openwireUrl: string | undefined;
+  readonly openwirePort: number | undefined;
   readonly stompUrl: string | undefined;
+  readonly stompPort: number | undefined;
 }
 
 const protocols: Record<keyof Ports, (service: Service) => Protocol> = {

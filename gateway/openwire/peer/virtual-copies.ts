@@ -109,7 +109,7 @@ export function reportDiscard(
   { connection, counters, warn }: PeerScope,
   source: Destination,
 ): void {
-  counters.discardedCopyCount = (counters.discardedCopyCount ?? 0) + 1;
+  counters.discardedCopyCount += 1;
   for (const rule of findRules(connection.broker.context.config, source))
     warn(
       `the gateway discards second copies of the ${rule.type} rule for ${rule.source}, and ` +
