@@ -14,7 +14,7 @@ declare global {
   const connect: typeof client.connect, startNetwork: typeof testing.startNetwork;
   const send: typeof client.send;
   const us: client.Client, eu: typeof us, worker: client.MessageConsumer;
-  const network: testing.EmbeddedNetwork;
+  const network: testing.LocalNetwork;
   const broker: constructs.BrokerStack, usStack: typeof broker, euStack: typeof broker;
 
   const app: cdk.App, stack: cdk.Stack, pipeline: cdk.pipelines.CodePipeline;

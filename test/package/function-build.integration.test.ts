@@ -73,7 +73,8 @@ async function expectWorkingFunction(file: string): Promise<void> {
   const { stdout } = await promisify(execFile)(process.execPath, ["--eval", script], { env });
   expect(JSON.parse(stdout)).toEqual({
     batchItemFailures: [],
-    mocked: [expect.stringContaining("ingress")],
+    // The handler reads its queue's receive limit, and then sends.
+    mocked: [expect.stringContaining("q-orders"), expect.stringContaining("ingress")],
     // The send uses the handler's connection, so the configuration is read once.
     traced: ["GetItemCommand"],
     sharesErrors: true,
