@@ -73,7 +73,7 @@ export async function describeSurplusCopies(
   });
 }
 
-/** Reports a failed comparison as a gap, so that it changes no exit code and hides no other gap. */
+/** Reports a failed comparison as a gap, so that it hides no other gap. */
 export function describeFailedComparison(error: unknown): string[] {
   return [`The copies could not be compared with the queues: ${describeFailure(error)}`];
 }

@@ -15,8 +15,13 @@ export interface DoctorFinding {
   readonly message: string;
   /** The arguments of a `spanmq` command that applies the fix. */
   readonly command?: readonly string[];
-  /** For a standby: the gaps that `message` names. They do not affect `result`. */
+  /** For a standby: what a promotion would not recover, or would repeat. Absent if nothing. */
   readonly notCovered?: readonly string[];
+  /**
+   * The part of `notCovered` that needs no action, such as an exempt queue. Any other gap makes the
+   * result a `warning`.
+   */
+  readonly byDesign?: readonly string[];
   /** For a link that answered: the test message's round trip, by the sending broker's clock. */
   readonly latencyMs?: number;
 }
@@ -54,5 +59,5 @@ export interface DoctorReport {
    * The steps of the manual's "Going to production" that a program can check. An open step is a
    * `warning`. The steps do not affect `healthy`.
    */
-  readonly checklist?: readonly DoctorCheck[];
+  readonly checklist: readonly DoctorCheck[];
 }

@@ -1,6 +1,5 @@
 import type { Command } from "commander";
 import type { DoctorCheck } from "../../admin/index.ts";
-import { formatGapClause } from "../../admin/standby/format.ts";
 import { loadSelectedNetwork, openAdminNetwork } from "../network/connection.ts";
 import { parseDurationMs } from "../terminal/arguments.ts";
 import { CliError } from "../terminal/errors.ts";
@@ -24,8 +23,9 @@ const help = `
 Checks that the brokers agree with each other and with the network file, their access to existing
 queues and topics, standbys, and the account's Lambda concurrency. Sends a test message over each
 link. It never sends to or receives from your queues and topics. The exit code is 1 on any error.
-It also lists the open steps of docs/operations/production.md. If a standby has more copies than a
-queue has messages, it waits up to three minutes for a second count.
+It also lists the open steps of docs/operations/production.md. A gap in a standby's protection is a
+warning, unless it is marked "by design". If a standby has more copies than a queue has messages,
+the command waits up to three minutes for a second count.
 
 Examples:
   spanmq doctor
@@ -36,8 +36,7 @@ const columns: Columns<DoctorCheck> = {
   RESULT: ({ result }) => result,
   BROKER: ({ broker }) => broker,
   CHECK: ({ kind, subject, linkName }) => `${kind} ${linkName ?? subject}`,
-  // Gaps print below the table, because a reader skips a row that says "ok".
-  DETAIL: ({ message, notCovered }) => message.replace(formatGapClause(notCovered), ""),
+  DETAIL: ({ message }) => message,
 };
 
 export function addDoctorCommand(program: Command): void {
@@ -63,7 +62,7 @@ async function runDoctorCommand(flags: DoctorFlags, command: Command): Promise<v
     { ...getBrokerFilter(command), timeoutMs: flags.timeout, onProgress: printStatus },
     file,
   );
-  const { network, healthy, checklist = [] } = report;
+  const { network, healthy, checklist } = report;
   const checks = flags.production ? [...report.checks, ...checklist] : report.checks;
   const passed = checks.filter(({ result }) => result === "ok").length;
   const summary = `Network ${network} passed ${passed} of ${pluralize(checks.length, "check")}.`;
@@ -80,8 +79,10 @@ export function printChecks(checks: readonly DoctorCheck[], flags: AdminFlags): 
   print(formatTable(checks, columns));
   for (const { command, linkName } of checks)
     if (command) print(`Next: ${formatCommand(withLinkName(command, linkName), flags)}`);
-  const lines = checks.flatMap(({ broker, notCovered = [] }) =>
-    notCovered.map((gap) => escapeLine(`Not covered at ${broker}: ${gap}`)),
+  const lines = checks.flatMap(({ broker, notCovered = [], byDesign = [] }) =>
+    notCovered.map((gap) =>
+      escapeLine(`Not covered at ${broker}${byDesign.includes(gap) ? ", by design" : ""}: ${gap}`),
+    ),
   );
   if (lines.length > 0) print(`\n${[...new Set(lines)].join("\n")}`);
 }

@@ -24,6 +24,12 @@ import { findStandby, listStandbysOf } from "./standby.ts";
 const uncopiedDeliveries =
   "messages that are moved, recovered or redriven into a durable subscription have no copy";
 
+export interface CoverageGap {
+  readonly text: string;
+  /** Set if no setting closes the gap, or if the network file asks for it. */
+  readonly isByDesign?: boolean;
+}
+
 /**
  * Says what a promotion from the broker in `config` to `standby` would not recover. `check`,
  * `status`, `doctor`, the console and a dry run all print this list.
@@ -36,20 +42,31 @@ export function listCoverageGaps(
   standby: BrokerId,
   inUse: readonly string[] = [],
 ): string[] {
+  return findCoverageGaps(config, standby, inUse).map(({ text }) => text);
+}
+
+/** Like `listCoverageGaps`, but also says which gaps are by design. */
+export function findCoverageGaps(
+  config: BrokerConfig,
+  standby: BrokerId,
+  inUse: readonly string[],
+): CoverageGap[] {
   const declared = config.consumers.flatMap((each) => (each.ownQueue ? each.destination : []));
   const storing = [...inUse, ...declared].map((key) => toDestination(key));
   const findings = listSubjects(config, inUse).flatMap(({ destination, filter }) =>
     findGaps(config, standby, destination)
       .filter(
-        (gap) => gap !== uncopiedDeliveries || isWithinFilters(toDestination(filter), storing),
+        ({ text }) =>
+          text !== uncopiedDeliveries || isWithinFilters(toDestination(filter), storing),
       )
-      .map((gap) => ({ gap, filter })),
+      .map((gap) => ({ ...gap, filter })),
   );
-  return [...groupBy(findings, ({ gap }) => gap)]
-    .map(
-      ([gap, found]) => `${formatNames(omitMatched(found.map(({ filter }) => filter)))}: ${gap}.`,
-    )
-    .sort();
+  return [...groupBy(findings, ({ text }) => text)]
+    .map(([text, found]) => ({
+      text: `${formatNames(omitMatched(found.map(({ filter }) => filter)))}: ${text}.`,
+      isByDesign: found.every(({ isByDesign }) => isByDesign),
+    }))
+    .sort((a, b) => (a.text < b.text ? -1 : 1));
 }
 
 /** Names the virtual destinations of `primary` that would not work at `standby`, as gaps. */
@@ -153,21 +170,39 @@ function listDeclaredKeys({ queues, topics }: BrokerConfig): string[] {
   ];
 }
 
-function findGaps(config: BrokerConfig, standby: BrokerId, destination: Destination): string[] {
+function findGaps(
+  config: BrokerConfig,
+  standby: BrokerId,
+  destination: Destination,
+): CoverageGap[] {
   const { broker: primary, destinationPolicies } = config;
   const protector = findStandby(config, primary, destination)?.broker;
   // An unprotected dead-letter queue is reported with the queues that use it.
   if (!protector && !isDeadLetterDestination(destinationPolicies, destination))
-    return [`no standby at ${primary}`];
+    return [{ text: `no standby at ${primary}`, isByDesign: isExempt(config, destination) }];
   if (protector !== standby) return [];
   return [
-    ...findEntryGaps(config, destination),
-    ...findBridgeGaps(config, standby, destination),
+    ...findEntryGaps(config, destination).map(byDesign),
+    ...findBridgeGaps(config, standby, destination).map(byDesign),
     ...(destination.kind === "queue"
       ? findQueueGaps(config, destination)
       : findTopicGaps(config, destination)),
-    ...findDeadLetterGaps(config, destination),
+    ...findDeadLetterGaps(config, destination).map((text) => ({ text })),
   ];
+}
+
+function byDesign(text: string): CoverageGap {
+  return { text, isByDesign: true };
+}
+
+/**
+ * Whether a wider policy would protect this unprotected destination. `"standby": false` is not
+ * deployed, but `check` and synthesis warn of such a policy unless it says so.
+ */
+function isExempt({ destinationPolicies = [] }: BrokerConfig, destination: Destination): boolean {
+  return destinationPolicies.some(
+    (policy) => policy.standby && compileFilter(toDestination(policy.destination))(destination),
+  );
 }
 
 /** Dispatch makes the copy, so an entry queue's messages have none while dispatch is down. */
@@ -196,33 +231,35 @@ function findBridgeGaps(
     .map(({ name }) => `bridge ${name} runs only at ${primary}, so ${effect}`);
 }
 
-function findQueueGaps(config: BrokerConfig, queue: Destination): string[] {
+function findQueueGaps(config: BrokerConfig, queue: Destination): CoverageGap[] {
   const { broker: primary } = config;
-  const gaps: string[] = [];
+  const gaps: CoverageGap[] = [];
   if (isExisting(config, queue))
-    gaps.push("messages that producers send straight to the existing queue have no copy");
+    gaps.push(byDesign("messages that producers send straight to the existing queue have no copy"));
   const isHome = findHomedQueue(config, queue)?.home === primary;
   for (const link of isHome ? [] : listOutgoingConnectors(config))
     if (canForward(link, queue) && !findStandby(config, link.to, queue))
-      gaps.push(
-        `messages that are forwarded to ${link.to} have no copy, because they have no standby there`,
-      );
+      gaps.push({
+        text: `messages that are forwarded to ${link.to} have no copy, because they have no standby there`,
+      });
   return gaps;
 }
 
-function findTopicGaps(config: BrokerConfig, topic: Destination): string[] {
+function findTopicGaps(config: BrokerConfig, topic: Destination): CoverageGap[] {
   if (mayWithhold(config, topic))
-    return ["the subscriptions of a composite topic that withholds messages are not recovered"];
+    return [
+      byDesign("the subscriptions of a composite topic that withholds messages are not recovered"),
+    ];
   const key = toDestinationKey(topic);
   const lacksQueue = config.consumers.some(
     ({ destination, ownQueue, durable }) =>
       destination === key && ownQueue === undefined && durable?.clientID !== "bridge",
   );
-  const gaps = [uncopiedDeliveries];
+  const gaps = [byDesign(uncopiedDeliveries)];
   if (lacksQueue)
-    gaps.push(
-      "a declared consumer has no subscription queue, so a promotion recovers nothing for it",
-    );
+    gaps.push({
+      text: "a declared consumer has no subscription queue, so a promotion recovers nothing for it",
+    });
   return gaps;
 }
 
