@@ -1,4 +1,5 @@
 import { GetTopicAttributesCommand, type SNSClient } from "@aws-sdk/client-sns";
+import { isAccessDenied } from "../../aws/errors.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { isServiceAdmitted } from "./resource-policy.ts";
 
@@ -20,16 +21,7 @@ export async function checkAlarmAccess(
   topicArn: string,
   account: string,
 ): Promise<AlarmAccess> {
-  let attributes: Readonly<Record<string, string>> | undefined;
-  try {
-    attributes = (await sns.send(new GetTopicAttributesCommand({ TopicArn: topicArn }))).Attributes;
-  } catch (error) {
-    // A role that was written for an earlier release lacks this permission.
-    if ((error as Error).name !== "AuthorizationErrorException") throw error;
-    const doubt = `Its key and policy need sns:GetTopicAttributes to be checked: ${describeFailure(error)}`;
-    return { doubts: [doubt] };
-  }
-  const { KmsMasterKeyId: key, Policy: policy } = attributes ?? {};
+  const { KmsMasterKeyId: key, Policy: policy } = await readAttributes(sns, topicArn);
   if (key?.endsWith("alias/aws/sns")) {
     const obstacle =
       `CloudWatch cannot publish to ${topicArn}, because it may not use the key alias/aws/sns. ` +
@@ -48,4 +40,17 @@ export async function checkAlarmAccess(
   if (isAdmitted === undefined) doubts.push("A condition of its policy could not be checked.");
   if (key) doubts.push(`Its key ${key} must be customer managed, and allow ${keyGrant}.`);
   return { doubts };
+}
+
+async function readAttributes(sns: SNSClient, topicArn: string): Promise<Record<string, string>> {
+  try {
+    return (await sns.send(new GetTopicAttributesCommand({ TopicArn: topicArn }))).Attributes ?? {};
+  } catch (cause) {
+    if (!isAccessDenied(cause)) throw cause;
+    throw new Error(
+      `your role lacks sns:GetTopicAttributes on ${topicArn} (${describeFailure(cause)}). Deploy ` +
+        "grantOperate or grantReadOnly for it. A topic in another account must allow that too",
+      { cause },
+    );
+  }
 }
