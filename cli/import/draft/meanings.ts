@@ -53,9 +53,7 @@ const differences: Readonly<Record<string, Difference>> = {
   },
   rebalanceClusterClients: {
     applies: isTrue,
-    reason:
-      "only SpanMQ's own client reads it, and no gateway rebalances JMS clients. Set " +
-      "replayWhenNoConsumers against stuck messages",
+    reason: "only SpanMQ's own client reads it, and no gateway rebalances JMS clients",
   },
   maxBatchTime: {
     applies: isPositive,
