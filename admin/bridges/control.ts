@@ -87,7 +87,7 @@ export function createBridgeControl(setup: AwsSetup, functionName: string): Brid
 
 function toInvokeError(functionName: string, cause: Error): SpanMqError {
   if (cause instanceof BridgeFunctionError) {
-    const remedy = "Try again, and check that it is a bridge deployed with SpanMQ 0.2 or later.";
+    const remedy = "Try again, and check that it is the function of a SpanMQ bridge.";
     return new SpanMqError(`${cause.message}. ${remedy}`, { code: "BRIDGE_COMMAND_FAILED" });
   }
   if (cause.name === "ResourceNotFoundException") {

@@ -154,7 +154,7 @@ function listGaps(
       code: "topic",
       message:
         "SNS delivers most topic messages without a record at the publisher's broker. " +
-        "A dead letter of a subscriber without this version's client has another id.",
+        "A dead letter of a subscriber without the SpanMQ client has another id.",
       command: ["dlq", "show", "--destination", toDestinationKey(destination)],
     });
   if (brokers.some(({ config }) => isDirectQueue(config, destination)))

@@ -65,7 +65,7 @@ export function describeLink(
   const status = { link, name, from, to, state, ...(answeredAt > 0 && { lagMs: lag, answeredAt }) };
   const interruptedOnly = getPartialInterruption(record, connector);
   const openedAt = lanes.flatMap((lane) => getBreaker(record, lane).openedAt ?? []);
-  // The stored state hides a stop while the peer is silent, and on a broker of version 0.1.
+  // The stored state hides a stop while the peer is silent.
   if (!isStopped(record, connector))
     return {
       ...status,

@@ -284,7 +284,7 @@ function listBacklogs({ status: { broker }, queues }: BrokerReport): readonly Ba
   );
 }
 
-/** Reports the consumers that `restrictConsumers` has refused. An older client does not notice. */
+/** Reports the consumers that the broker has refused for a missing grant. */
 function findRefusedConsumers(broker: string, connections: readonly ConnectionRecord[]): Problem[] {
   return connections.flatMap(({ connection, client, refused = [] }) =>
     refused.flatMap(({ why, missingGrant }): Problem[] => {

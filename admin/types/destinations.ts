@@ -94,13 +94,13 @@ export interface ConsumerInfo {
   readonly kind: "client" | "declared" | "sns" | "lambda";
   /** For a client: the id of its connection. */
   readonly connection?: string;
-  /** The connection's `clientID`, if it has one. Absent for version 0.2 or earlier. */
+  /** The connection's `clientID`, if it has one. */
   readonly clientID?: string;
-  /** The name of the client's machine. Absent for version 0.2 or earlier. */
+  /** For a client: the name of its machine. */
   readonly host?: string;
   /**
-   * The connection's `clientName`, or else its host. A broker before 0.5 knows only the host. For
-   * a consumer that is no client, the Lambda functions that read its queue.
+   * The connection's `clientName`, or else its host. For a consumer that is no client, the
+   * Lambda functions that read its queue.
    */
   readonly name?: string;
   /** For a gateway's consumer: the applications behind it, as of its last heartbeat. */

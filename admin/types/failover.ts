@@ -16,7 +16,7 @@ export interface FailoverStatus extends BrokerPair {
   readonly ending?: boolean;
   /** Set if the promotion in effect is the automatic mode's own. Only such a one ends by itself. */
   readonly hasPromoted?: boolean;
-  /** The construct's `endAfter`. Absent if it has none, or was deployed by 0.10. */
+  /** The construct's `endAfter`. Absent if it has none. */
   readonly endAfterMs?: number;
   /** Why the function needs an operator. */
   readonly error?: string;

@@ -32,18 +32,11 @@ export interface QueuePause {
 export interface PauseWarning {
   /**
    * - `lambda`: an event source mapping is still enabled, or could not be read.
-   * - `bridge`, `older-client`, `plain-consumer`: this consumer ignores pauses.
+   * - `bridge`, `plain-consumer`: this consumer ignores pauses.
    * - `peer`: an ActiveMQ peer's consumers still receive the messages that are at ActiveMQ.
    * - `other-queues`: this consumer reads several queues through one private queue.
    * - `order`: moving a consumer can reorder this FIFO queue. Only `pauseQueue` returns it.
    */
-  readonly kind:
-    | "lambda"
-    | "bridge"
-    | "older-client"
-    | "plain-consumer"
-    | "peer"
-    | "other-queues"
-    | "order";
+  readonly kind: "lambda" | "bridge" | "plain-consumer" | "peer" | "other-queues" | "order";
   readonly message: string;
 }

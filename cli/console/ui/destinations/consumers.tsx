@@ -75,7 +75,6 @@ export function ConsumerTable({ consumers }: { consumers: readonly ConsumerInfo[
   );
 }
 
-/** An older client reports no name or host, so its connection stands in. */
 function Client(consumer: ConsumerInfo): VNode {
   const { id, connection = id, name, clientID, host } = consumer;
   return (

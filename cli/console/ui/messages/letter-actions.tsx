@@ -23,7 +23,7 @@ export function RedriveButton({
   letters,
   onEnd,
 }: RedriveProps): VNode {
-  const sqsIds = letters?.map(getSqsId);
+  const sqsIds = letters?.map(({ sqsId }) => sqsId);
   const scope = sqsIds
     ? `This moves ${formatCount(sqsIds.length, "dead letter")} and no other.`
     : "This moves every dead letter in the queue, whatever the filters.";
@@ -55,7 +55,7 @@ export function DeleteButton({
   onEnd,
 }: Required<Omit<RedriveProps, "verb" | "subject">>): VNode {
   async function deleteLetters(signal: AbortSignal): Promise<string> {
-    const request = { broker, queue, sqsIds: letters.map(getSqsId) };
+    const request = { broker, queue, sqsIds: letters.map(({ sqsId }) => sqsId) };
     const {
       deleted,
       failed,
@@ -76,10 +76,6 @@ export function DeleteButton({
       run={(_, signal) => deleteLetters(signal).finally(onEnd)}
     />
   );
-}
-
-export function getSqsId({ sqsId, id }: DeadLetter): string {
-  return sqsId ?? id;
 }
 
 /** @throws Error if selected messages were not moved. */

@@ -6,7 +6,7 @@ import { Badge, DestinationLink } from "../shared/elements.tsx";
 import { Field, Form } from "../shared/form.tsx";
 import { formatCount, formatDateTime, revealControls } from "../shared/format.ts";
 import { useSettings } from "../shared/hooks.ts";
-import { DeleteButton, getSqsId, RedriveButton } from "./letter-actions.tsx";
+import { DeleteButton, RedriveButton } from "./letter-actions.tsx";
 import {
   filterLetters,
   groupLetters,
@@ -38,10 +38,10 @@ interface LettersProps {
 export function Letters({ source, letters, filter, onFilter }: LettersProps): VNode {
   const [tickedIds, setTickedIds] = useState<ReadonlySet<string>>(new Set());
   const selection: Selection = {
-    has: (letter) => tickedIds.has(getSqsId(letter)),
+    has: (letter) => tickedIds.has(letter.sqsId),
     set(changed, isTicked) {
       const next = new Set(tickedIds);
-      for (const id of changed.map(getSqsId)) next[isTicked ? "add" : "delete"](id);
+      for (const { sqsId } of changed) next[isTicked ? "add" : "delete"](sqsId);
       setTickedIds(next);
     },
   };
@@ -135,7 +135,7 @@ function Group({
       </div>
       {isOpen &&
         letters.map((letter) => (
-          <div key={getSqsId(letter)} class="letter">
+          <div key={letter.sqsId} class="letter">
             <Tick label={`Select ${letter.id}`} letters={[letter]} selection={selection} />
             <Letter letter={letter} showsError={!isUniform} />
           </div>
