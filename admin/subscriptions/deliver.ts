@@ -2,7 +2,7 @@ import type { QueueEndpoint } from "../../aws/addresses.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { sendToQueue } from "../../aws/transport/send.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
-import { encodePublish } from "../../core/message/encode/encode.ts";
+import { encodeUnsigned } from "../../core/message/encode/encode.ts";
 import { getMessageGroup } from "../../core/message/formats/group.ts";
 import type { Message, WireMessage } from "../../core/message/message.ts";
 import { toNotification } from "../../core/message/notification.ts";
@@ -33,5 +33,5 @@ export async function deliverToSubscription(
 }
 
 export function encodeNotification(message: Message, topicArn: string): WireMessage {
-  return toNotification(encodePublish(message, "json"), message, topicArn);
+  return toNotification(encodeUnsigned(message), message, topicArn);
 }

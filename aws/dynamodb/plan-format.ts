@@ -1,7 +1,7 @@
 import type { Plan } from "../../core/routing/plan.ts";
 import type { PlanFormat } from "./audit.ts";
 
-/** Each action as the audit table spells it. Older and newer brokers read each other's claims. */
+/** Each action as the audit table spells it. Stored claims outlive an upgrade. */
 const storedActions = {
   send: "hand-over",
   "fan-out": "fan-out",

@@ -12,7 +12,7 @@ export interface VirtualConsumers {
 
 /**
  * Summarizes those consumers as demand for the virtual destination. Only the group id shows the
- * type, so a peer that runs an older version serves the group like any other.
+ * type, so a peer serves the group like any other.
  */
 export function computeVirtualDemand(
   self: BrokerId,

@@ -2,7 +2,7 @@ import type { Destination } from "./destination.ts";
 import { getWildcardPrefix } from "./filter.ts";
 import { toBoundedName } from "./physical-name.ts";
 
-/** With `restrictConsumers`, this tag of a client queue holds its destination's grant name. */
+/** This tag of a client queue holds its destination's grant name. */
 export const grantTag = "spanmq:consume";
 /** The limit of a tag's value. */
 export const maxGrantNameLength = 256;

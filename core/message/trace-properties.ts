@@ -1,7 +1,6 @@
 /**
  * A trace field that takes no attribute is a null property named `SpanMQ.trace.<field>=<value>`.
- * Every broker passes it on. The value is in the name because a 0.1 broker copies no property into
- * attributes if it cannot copy all that are not null.
+ * Every broker passes it on.
  */
 const prefix = "SpanMQ.trace.";
 /** OpenTelemetry's JMS instrumentation writes this, because a JMS name cannot have a hyphen. */

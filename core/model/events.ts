@@ -25,7 +25,7 @@ interface BacklogCheck {
 
 /**
  * A drain cannot move more than `rate` messages a second, and keeps to that from now on. It travels
- * as a backlog check, because older versions of control dead-letter an unknown event.
+ * in the form of a backlog check.
  */
 interface DrainSaturation {
   readonly event: "drain-saturated";

@@ -8,7 +8,7 @@ export interface PauseTarget {
   readonly subscription?: string | undefined;
 }
 
-/** Returns the id of a pause's row. A client of 0.7 reads a subscription's id as a topic's name. */
+/** Returns the id of a pause's row. */
 export function getPauseId({ destination, subscription }: PauseTarget, hash: Hash): string {
   return subscription === undefined
     ? destination

@@ -7,8 +7,8 @@ export interface BodyLocation {
 
 export interface BodyWriteOptions {
   /**
-   * Keeps an object that already exists, and counts that as success. With `restrictBodyWrites`, IAM
-   * allows applications no other write.
+   * Keeps an object that already exists, and counts that as success. IAM allows applications no
+   * other write.
    */
   readonly ifAbsent?: boolean;
 }

@@ -28,7 +28,7 @@ export function getGrantsByQueue(
   return grants;
 }
 
-/** Lists the destinations whose `grantConsume` a consumer needs with `restrictConsumers`. */
+/** Lists the destinations whose `grantConsume` a consumer needs. */
 export function listRequiredGrants(consumer: ConsumerSpec): DestinationKey[] {
   const grants = getGrantsByQueue({ connection: connectionId("none"), consumers: [consumer] });
   return [...new Set(grants.values())];

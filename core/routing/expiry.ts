@@ -2,7 +2,7 @@ import type { BrokerConfig } from "../config/broker-config.ts";
 import { getExpiryAdvisoryName } from "../destination/advisory-topic.ts";
 import { toDestinationKey } from "../destination/destination.ts";
 import { isPlainDestination } from "../destination/plain.ts";
-import { encodePublish } from "../message/encode/encode.ts";
+import { encodeUnsigned } from "../message/encode/encode.ts";
 import { type DeadLetterReason, withDeadLetterReason } from "../message/formats/dead-letter.ts";
 import { noticeRequestProperty } from "../message/formats/dead-letter-notice.ts";
 import type { Message, WireMessage } from "../message/message.ts";
@@ -96,7 +96,7 @@ export function encodeConsumerReport(
   // A message in an SNS envelope has no header attribute.
   const wire = received.attributes[headerAttribute]
     ? received
-    : (findContentWithId(received, message) ?? encodePublish(message, "json"));
+    : (findContentWithId(received, message) ?? encodeUnsigned(message));
   return withDeadLetterReason(wire, {
     reason: report.reason,
     destination: toDestinationKey(message.destination),

@@ -114,7 +114,7 @@ export function createTopicEvent(topic: string | TopicDefinition, given: AnyTest
   const message = withDefinedBody(topic, given);
   const broker = new OfflineBroker();
   const destination = parseDestinationOrThrow(toDestinationText(topic), "topic");
-  const { body, attributes, subject } = encodePublish(toMessage(destination, message), "json");
+  const { body, attributes, subject } = encodePublish(toMessage(destination, message));
   const TopicArn = broker.addresses.own.destinationArn(destination);
   const envelope = {
     MessageId: message.id ?? randomUUID(),

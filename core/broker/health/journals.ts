@@ -39,7 +39,7 @@ export async function checkJournals(
  *
  * Maintenance sets `updatedAt` when nothing is left to fold, so an idle standby is never behind.
  * Under heavy traffic or beside a job, only the rounds show progress: in `foldedUpTo`, or in
- * `lastCopyAt` at a standby of 0.11 or earlier.
+ * `lastCopyAt` of a summary that 0.11 or earlier stored.
  */
 export function measureJournalBehindMs(
   summary: JournalSummary | undefined,

@@ -1,7 +1,6 @@
 import { splitComposite } from "../../destination/composite.ts";
 import { toDestination } from "../../destination/destination.ts";
 import { indexFilters } from "../../destination/filter-index.ts";
-import { groupBy } from "../../group-by.ts";
 import {
   isQueueOnlyKey,
   type PolicyValues,
@@ -20,20 +19,15 @@ interface Candidate extends PolicyEntry {
   readonly stored: StoredPolicy;
 }
 
-interface Advice {
-  readonly text: string;
-  readonly losesStandby: boolean;
-}
-
 /** Leaving these out of a narrower policy is the way to make an exception, or has its own check. */
-const keysWithoutAdvice = ["direct", "home", "standby"];
+const keysWithoutAdvice = ["direct", "home"];
 /** Choosing among policies compares every pair, and this advice must not slow down loading. */
 const maxMatchingPolicies = 16;
 
 /** Only one policy applies to a destination. Finds those that lose keys of the one they replace. */
 export function suggestPolicyKeys(
   entriesByBroker: PolicyEntries,
-): Pick<Network, "policySuggestions" | "overriddenStandbys"> {
+): Pick<Network, "policySuggestions"> {
   const advice = [...entriesByBroker.values()].flatMap((entries) => {
     const candidates = entries.map((entry) => ({ ...entry, stored: expandPolicy(entry.policy) }));
     const policies = candidates.map(({ stored }) => stored);
@@ -54,17 +48,9 @@ export function suggestPolicyKeys(
       });
     });
   });
-  const policySuggestions = listTexts(advice.filter(({ losesStandby }) => !losesStandby));
-  const overriddenStandbys = listTexts(advice.filter(({ losesStandby }) => losesStandby));
-  return {
-    ...(policySuggestions.length > 0 && { policySuggestions }),
-    ...(overriddenStandbys.length > 0 && { overriddenStandbys }),
-  };
-}
-
-/** Every broker repeats the advice about `defaults`. */
-function listTexts(advice: readonly Advice[]): string[] {
-  return [...new Set(advice.map(({ text }) => escapeInvisible(text)))];
+  // Every broker repeats the advice about `defaults`.
+  const policySuggestions = [...new Set(advice.map(escapeInvisible))];
+  return policySuggestions.length > 0 ? { policySuggestions } : {};
 }
 
 function findWinner(
@@ -74,25 +60,24 @@ function findWinner(
   return candidates.find(({ stored }) => stored.destination === destination);
 }
 
-function describeLostKeys(entry: Candidate, replaced: Candidate, isQueue: boolean): Advice[] {
+function describeLostKeys(entry: Candidate, replaced: Candidate, isQueue: boolean): string[] {
   const getValue = ({ stored }: Candidate, key: string): string | undefined =>
     JSON.stringify(stored[key as keyof PolicyValues]);
   const lost = replaced.writtenKeys
     .filter((key) => !entry.writtenKeys.includes(key) && (isQueue || !isQueueOnlyKey(key)))
+    // Losing a standby has its own checks.
+    .filter((key) => key !== "standby")
     .filter((key) => replaced.isOverridden || !keysWithoutAdvice.includes(key))
     .filter((key) => getValue(entry, key) !== getValue(replaced, key));
-  const start =
+  if (lost.length === 0) return [];
+  return [
     `${describePath(entry.path)} (${entry.stored.destination}) replaces ` +
-    `${describePath(replaced.path)} (${replaced.stored.destination}), and so loses its`;
-  return [...groupBy(lost, (key) => key === "standby")].map(([losesStandby, keys]) => ({
-    text: `${start} ${keys.join(", ")}. ${suggestRemedy(keys)}`,
-    losesStandby,
-  }));
+      `${describePath(replaced.path)} (${replaced.stored.destination}), and so loses its ` +
+      `${lost.join(", ")}. ${suggestRemedy(lost)}`,
+  ];
 }
 
 function suggestRemedy(keys: readonly string[]): string {
-  if (keys.includes("standby"))
-    return 'Repeat `standby` in the first policy, or write "standby": false';
   const remedy = "Policies do not merge. Set each of these keys in the first policy";
   // `defaults.policy` refuses `"direct": true`, and "auto" there would affect every queue.
   return keys.every((key) => key !== "direct" && sharedPolicyConcept.keys.includes(key))

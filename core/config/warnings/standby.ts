@@ -10,10 +10,8 @@ import {
   listProtections,
   listSamples,
   type Protection,
-  protectsAnything,
 } from "../protection.ts";
 import type { NetworkFile } from "../schema/network.ts";
-import { listStandbyLinks } from "../standby-links.ts";
 import type { ConfigWarning } from "../warning.ts";
 
 type Topology = Pick<Network, "brokers" | "connectors">;
@@ -30,9 +28,6 @@ export function findStandbyWarnings(file: NetworkFile, network: Topology): Confi
     ...[...primaries].flatMap(findExistingQueues),
     ...[...primaries].flatMap((primary) => findDroppedStandbys(file, network, primary)),
     ...[...primaries].flatMap((primary) => findMissingRules(network, primary)),
-    ...listStandbyLinks(file)
-      .filter((link) => !protectsAnything(network, link))
-      .map(({ index }) => ({ warning: "standby-unused", path: `links.${index}.standby` }) as const),
   ];
   return [...new Map(warnings.map((warning) => [JSON.stringify(warning), warning])).values()];
 }

@@ -3,8 +3,8 @@ import { onFirstUse } from "../../on-first-use.ts";
 import { parseJson } from "../wire/text.ts";
 
 /**
- * A null property that asks for a notice to `replyTo` if the message is dead-lettered. Unlike a new
- * header field, a property passes through older brokers and JMS bridges.
+ * A null property that asks for a notice to `replyTo` if the message is dead-lettered. Unlike a
+ * header field, a property passes through JMS bridges.
  */
 export const noticeRequestProperty = "SpanMQ.failOnDeadLetter";
 

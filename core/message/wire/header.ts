@@ -10,14 +10,11 @@ import { parseJsonAttribute } from "./text.ts";
 
 /**
  * Values of the header field `v`. The signature covers `v`, so the version proves whether a message
- * was signed with or without a dead-letter id (`burial`). Readers of version 1 accept all three.
+ * was signed with or without a dead-letter id (`burial`).
  */
 export const headerVersions = { original: 1, withoutDeadLetterId: 2, withDeadLetterId: 3 } as const;
 
-/**
- * The highest known version. A header that older readers must refuse sets `min` to it. Releases up
- * to 0.2 know version 3 at most.
- */
+/** The highest known version. A header with a higher `min` is refused. */
 export const wireVersion = 4;
 
 /** The fields that producers may set. They need no signature. */

@@ -89,11 +89,7 @@ function buildSignedText(hop: HopFields, body: string, hash: Hash): string {
   ]);
 }
 
-/**
- * Version 1 readers accept headers of versions 2 and 3, but verify `sig` without `burial`. Signing
- * that field in `sig` would fail their check. It therefore has a second signature, `burialSig`,
- * which they ignore as an unknown field.
- */
+/** `sig` does not cover `burial`, so that field has a second signature, `burialSig`. */
 function buildDeadLetterIdText(hopText: string, burial: string): string {
   return JSON.stringify(["SpanMQ burial", hopText, burial]);
 }

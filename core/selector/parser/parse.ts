@@ -28,8 +28,7 @@ export function parseSelector(text: string): Selector | SelectorError {
 
 /**
  * Marks a selector that names properties as Artemis can: `"a-b" = 1` or `hyphenated_props:a-b = 1`.
- * The result is stored and sent to peers. A peer of 0.3 or earlier reads it as always true, whereas
- * it would silently forward nothing for a selector that it cannot parse.
+ * The result is stored and sent to peers. It is a valid ActiveMQ selector too.
  */
 export function wrapArtemisSelector(text: string): string {
   return `TRUE OR ${wrapperProperty} = '${text.replaceAll("'", "''")}'`;

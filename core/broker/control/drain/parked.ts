@@ -75,7 +75,7 @@ export async function finishClosing(ports: ControlPorts, link: LinkId, now: numb
   if (!stored?.value.closing) return;
   const { closing, ...record } = stored.value;
   if (ports.depthLagMs > 0 && !closing.hasWaited) {
-    // The delayed check is overdue. An earlier version neither sends nor records it.
+    // The delayed check is overdue: it was lost, or an earlier release stored this state without one.
     if (now > closing.since + ports.depthLagMs) await startClosingWait(ports, queue, closing.since);
     return;
   }

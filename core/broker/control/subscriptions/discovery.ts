@@ -91,7 +91,7 @@ export async function discoverSubscriptions(
   return { destinations: [key], afterReconcile };
 }
 
-/** A topic can become filterable without an event, once its older publishers must have gone. */
+/** An earlier release left this filter out while it published JSON headers. */
 function lacksEchoFilter(
   config: BrokerConfig,
   { topic, target, filter }: SubscriptionRecord,

@@ -82,7 +82,7 @@ function markIfWithheld(config: BrokerConfig, listed: ListedSubscription): Liste
   return { ...listed, problem: "its topic is a composite topic that withholds messages" };
 }
 
-/** Each part is a receipt without stays, which a standby of 0.3 reads and ignores. */
+/** Each part has the form of a receipt without stays. */
 function encodeListing(
   config: BrokerConfig,
   standby: BrokerId,

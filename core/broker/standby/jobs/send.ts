@@ -7,7 +7,6 @@ import { encodeBridged, encodeMessages } from "../../../message/encode/encode.ts
 import { getMessageGroup, getSharedQueueGroup } from "../../../message/formats/group.ts";
 import { countPackable, encodePack } from "../../../message/formats/pack.ts";
 import { readPointer, withPointer } from "../../../message/formats/pointer.ts";
-import { toPublication } from "../../../message/formats/publication.ts";
 import type { Message, WireMessage } from "../../../message/message.ts";
 import { toNotification } from "../../../message/notification.ts";
 import type { Stay } from "../../../standby/selection.ts";
@@ -98,7 +97,7 @@ export function sendToSubscription(
     return pointer ? withPointer(message, { ...pointer, bucket: own.bodyBucket.name }) : message;
   };
   const wrap = (wire: WireMessage, message: Message): WireMessage =>
-    toNotification(toPublication(wire, "json"), message, own.destinationArn(message.destination));
+    toNotification(wire, message, own.destinationArn(message.destination));
   return sendCopies(
     context,
     { kind: "subscription", queue: own.clientQueue(queue), ...(isDeclared && { wrap }) },
