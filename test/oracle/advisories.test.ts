@@ -16,6 +16,7 @@ import type { ConsumerOptions } from "../support/simulator/client.ts";
 import { simulate } from "../support/simulator/network.ts";
 import { consume } from "../support/simulator/shortcuts.ts";
 import { selectCases } from "./name-cases.ts";
+import { activeMqDefaults } from "./network-input.ts";
 
 interface RecordedAdvisory {
   readonly topic: string;
@@ -40,6 +41,7 @@ function listTopics(destination: Destination): string[] {
 
 async function startWatchedBroker() {
   const net = await simulate({
+    defaults: activeMqDefaults,
     network: "oracle",
     brokers: { a: { region: "eu-west-1", autoCreateDestinations: ["queue://>", "topic://>"] } },
   });

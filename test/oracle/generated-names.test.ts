@@ -10,6 +10,7 @@ import { brokerId, connectionId } from "../../core/ids.ts";
 import { simulate } from "../support/simulator/network.ts";
 import { consume } from "../support/simulator/shortcuts.ts";
 import { type NameCase, selectCases } from "./name-cases.ts";
+import { activeMqDefaults } from "./network-input.ts";
 
 // docs/reference/differences.md gives the reason for each difference.
 
@@ -29,7 +30,9 @@ function startBridge({ attributes = {} }: NameCase["input"]) {
     a: { region: "eu-west-1", autoCreateDestinations, networkConnectors },
     b: { region: "eu-west-2", autoCreateDestinations },
   };
-  return simulate({ network: "oracle", brokers } as NetworkInput, { startupMs: 30_000 });
+  return simulate({ network: "oracle", defaults: activeMqDefaults, brokers } as NetworkInput, {
+    startupMs: 30_000,
+  });
 }
 
 describe("what a bridge creates", () => {

@@ -6,6 +6,16 @@ import { toDestination } from "../../core/destination/destination.ts";
 import type { RecordedBroker, RecordedConnector, RecordedPolicy, Scenario } from "./recording.ts";
 import type { Timeline } from "./timeline.ts";
 
+/** The defaults of ActiveMQ's broker, where those of SpanMQ differ. */
+export const activeMqDefaults = {
+  policy: {
+    replayWhenNoConsumers: false,
+    // The redelivery limit belongs to ActiveMQ's client, so its broker has none.
+    redeliveryPolicy: { maximumRedeliveries: -1 },
+    deadLetterStrategy: { sharedDeadLetterStrategy: { processNonPersistent: false } },
+  },
+};
+
 /**
  * Converts a recorded topology to a configuration, leaving out unsupported keys. Like ActiveMQ, the
  * brokers create any destination on first use.
@@ -15,6 +25,7 @@ export function toNetworkInput({ topology, action }: Scenario, timeline: Timelin
   const groups = JSON.stringify(action).includes("JMSXGroupID") && { messageGroups: true };
   return {
     network: "oracle",
+    defaults: activeMqDefaults,
     brokers: Object.fromEntries(
       topology.brokers.map(
         ({ name, advisorySupport, destinations = [], policies = [], ...broker }, index) => [
@@ -86,7 +97,7 @@ function toPolicyInput({ dest, individualDeadLetter, ...policy }: RecordedPolicy
   );
   const prefixes = { queuePrefix: individualDeadLetter, topicPrefix: individualDeadLetter };
   const deadLetterStrategy = individualDeadLetter
-    ? { individualDeadLetterStrategy: prefixes }
+    ? { individualDeadLetterStrategy: { ...prefixes, processNonPersistent: false } }
     : undefined;
   return {
     destination: dest,

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { simulate } from "../support/simulator/network.ts";
 import { consume } from "../support/simulator/shortcuts.ts";
+import { activeMqDefaults } from "./network-input.ts";
 import { describeMissingFile, readRecordings } from "./recording.ts";
 
 type VirtualDestination = NonNullable<
@@ -84,7 +85,11 @@ async function countCopies(
     useVirtualTopics: false,
     virtualDestinations: [rule],
   };
-  const net = await simulate({ network: "oracle", brokers: { a: broker } });
+  const net = await simulate({
+    network: "oracle",
+    defaults: activeMqDefaults,
+    brokers: { a: broker },
+  });
   const client = await consume(net, "a", target);
   net.send("a", source, ["hello"]);
   await net.run();

@@ -23,7 +23,7 @@ export function inventoryContract(name: string, open: OpenWorld) {
       [
         `sns ${own.topic("prices")}`,
         `sqs ${own.queue("orders")}`,
-        `sqs ${own.ownQueue("c1/1")}`,
+        `sqs ${own.clientQueue("c1/1")}`,
       ].toSorted();
 
     test("lists only the broker's own queues and topics", async () => {
@@ -34,7 +34,7 @@ export function inventoryContract(name: string, open: OpenWorld) {
     test("omits system, declared and third-party resources with matching names", async () => {
       const { us, make } = await setUpWorld();
       const { own } = us.where;
-      for (const queue of [own.ingressQueue, own.queue("declared"), own.ownQueue("by.hand")])
+      for (const queue of [own.ingressQueue, own.queue("declared"), own.clientQueue("by.hand")])
         await make(getQueueEndpoint(own, queue));
       await make(us.where.topicOf({ kind: "topic", name: "declared" }));
       expect(await namesOf(us)).toEqual(allOf(us));

@@ -12,12 +12,11 @@ senderContract("SQS and SNS targets", useEmulatorWorlds());
 describe("message sender", () => {
   test.for([
     { target: orders, fairGroup: undefined, expected: undefined },
-    { target: orders, hasLegacyGroupIds: true, expected: "queue://orders" },
     { target: orders, fairGroup: "tenant-7", expected: "tenant-7" },
     { target: { to: "link", link: usToEu } as const, expected: "queue://orders" },
     { target: { to: "own-queue", queue: "q" } as const, expected: "queue://orders" },
   ])("sends to a $target.to with the group $expected", async (row) => {
-    const { target, fairGroup, hasLegacyGroupIds = false, expected } = row;
+    const { target, fairGroup, expected } = row;
     const groups: unknown[] = [];
     const sqs = stubSqs(({ Entries }: { readonly Entries: { MessageGroupId?: string }[] }) => {
       groups.push(...Entries.map(({ MessageGroupId }) => MessageGroupId));
@@ -25,13 +24,9 @@ describe("message sender", () => {
     });
     const sns = stubSns(unused);
     const wire = { body: "x", attributes: {}, ...(fairGroup && { fairGroup }) };
-    await createMessageSender({
-      addressResolver,
-      sqs,
-      sns,
-      peerSqs: () => sqs,
-      hasLegacyGroupIds,
-    }).sendBatch([{ target, wire, group: "queue://orders" }]);
+    await createMessageSender({ addressResolver, sqs, sns, peerSqs: () => sqs }).sendBatch([
+      { target, wire, group: "queue://orders" },
+    ]);
     expect(groups).toEqual([expected]);
   });
 

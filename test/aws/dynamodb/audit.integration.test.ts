@@ -46,7 +46,7 @@ test.for([
   { action: "send", stored: "hand-over" },
   { action: "hold", stored: "rest" },
   { action: "park", stored: "park" },
-])("shares a plan to $action with a released broker, as $stored", async ({ action, stored }) => {
+])("writes and reads a plan to $action as $stored", async ({ action, stored }) => {
   const dynamo = emulatedDynamo(emulators());
   const table = `plans-${action}`;
   await createAuditTable(dynamo, table);

@@ -32,9 +32,11 @@ test("a broker configuration has the broker's own settings and what all brokers 
     subscriptionGrace: 15,
     peerLease: 3600,
     removalPolicy: "retain",
-    destinationPolicies: [],
+    destinationPolicies: ["queue://>", "topic://>"].map((destination) =>
+      expect.objectContaining({ destination }),
+    ),
+    deployment: { alarmOnErrors: true, fairTopics: true, logLevel: "warn", systemLogLevel: "warn" },
     jmsBridges: [],
-    headerEncoding: "auto",
   });
 });
 

@@ -5,7 +5,7 @@ function parse(consumer: object) {
   const us = { region: "us-east-1", consumers: [consumer] };
   return parseNetworkOrThrow({
     network: "n",
-    requireFifoHomes: false,
+    bestEffortFifoQueues: [">"],
     brokers: { us },
   });
 }

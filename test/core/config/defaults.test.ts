@@ -45,7 +45,7 @@ test("init's file fits on a screen, and stores the same bytes as a file that rep
     eu: { region: "eu-west-1", ...repeated },
   };
   expect(JSON.stringify(parseValidNetwork({ ...file, defaults }).brokers)).toBe(
-    JSON.stringify(parseValidNetwork({ ...file, edition: 2026, brokers }).brokers),
+    JSON.stringify(parseValidNetwork({ ...file, brokers }).brokers),
   );
   expect(text.split("\n").length).toBeLessThanOrEqual(40);
 });
@@ -251,25 +251,6 @@ describe("suggestions about lost keys", () => {
     expect(suggest(withDefaults({ destinationPolicies: [wide, { destination: "a" }] }))).toEqual([
       expect.stringMatching(/^`defaults.destinationPolicies.1` \(queue:\/\/a\) replaces/),
     ]);
-  });
-
-  test("names the standby that a broker's own entry loses", () => {
-    const input = withDefaults(
-      { destinationPolicies: [{ destination: "a", standby: "eu" }] },
-      { destinationPolicies: [{ destination: "a", rateLimit: 1 }] },
-    );
-    expect(suggest(input)).toEqual([]);
-    expect(parseValidNetwork(input).overriddenStandbys).toEqual([
-      expect.stringMatching(/loses its standby\. Repeat `standby`.*"standby": false$/),
-    ]);
-  });
-
-  test.for([false, "ap"])("accepts a broker's own entry with the standby %s", (standby) => {
-    const input = withDefaults(
-      { destinationPolicies: [{ destination: "a", standby: "eu" }] },
-      { destinationPolicies: [{ destination: "a", standby }] },
-    );
-    expect(parseValidNetwork(input)).not.toHaveProperty("overriddenStandbys");
   });
 
   test("does not suggest `defaults.policy` for a key that it refuses", () => {

@@ -107,7 +107,7 @@ test.for([
   expect(describeDirectQueues(network)).toContainEqual(expect.stringContaining(reason));
 });
 
-test('"auto" is stored as true, which older clients understand, and only for queues', () => {
+test('"auto" is stored as true, and only for queues', () => {
   const [us] = parseValidNetwork(anAutoNetwork({})).brokers;
   expect(us?.destinationPolicies?.map(({ destination, direct }) => [destination, direct])).toEqual([
     ["queue://>", true],

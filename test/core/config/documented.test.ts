@@ -32,7 +32,6 @@ test("every key has a description, and a row unless it is ignored", () => {
 });
 
 test.for([
-  ["Network", "`requireFifoHomes` | `true`"],
   ["Broker", "`region` | Required"],
   ["Broker", "`catchUpRate` | `2500`"],
   ["Deployment", '`logLevel` | `"warn"`'],
@@ -40,7 +39,7 @@ test.for([
   ["Redelivery policy", "`maximumRedeliveries` | `6`"],
   ["Shared dead-letter strategy", "`processNonPersistent` | `true`"],
   ["Individual dead-letter strategy", "`processNonPersistent` | `true`"],
-])("the section %s has edition 2027's default: %s", ([title, cells]) => {
+])("the section %s has the default: %s", ([title, cells]) => {
   expect(chapters.find((text) => text.startsWith(`${title}\n`))).toContain(`| ${cells} |`);
 });
 

@@ -2,16 +2,13 @@ import { parse } from "jsonc-parser";
 import { expect, test } from "vitest";
 import { renderProject } from "../../../cli/project/project-template.ts";
 import { getBrokerConfig } from "../../../core/config/network.ts";
-import { suggestHomes } from "../../../core/config/validation/missing-homes.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
 
 const name = "orders.fifo";
 const queues = [name];
 const wildcardHome = { destination: "queue://>", home: "us" };
-const refusal = expect.stringContaining(
-  "`requireFifoHomes` (true): queue://orders.fifo has no home",
-);
+const refusal = expect.stringContaining("queue://orders.fifo has no home");
 const bridge = {
   name: "feed",
   qualityOfServiceMode: "DUPLICATES_OK",
@@ -30,9 +27,8 @@ test.for([
     us: { queues: [{ name, removed: true }] },
     rest: { defaults: { queues } },
   },
-])("requireFifoHomes refuses a FIFO queue $queue", ({ us, rest }) => {
-  expect(listFaults(aNetwork(us, rest))).toEqual([]);
-  expect(listFaults(aNetwork(us, { ...rest, requireFifoHomes: true }))).toEqual([refusal]);
+])("refuses a FIFO queue $queue", ({ us, rest }) => {
+  expect(listFaults(aNetwork(us, rest))).toEqual([refusal]);
 });
 
 test.for([
@@ -41,15 +37,15 @@ test.for([
   { what: "best effort by filter", us: { queues }, bestEffortFifoQueues: ["queue://*.fifo"] },
   { what: "a queue that is being removed", us: { queues: [{ name, removed: true }] } },
   { what: "FIFO topics and standard queues", us: { queues: ["orders"], topics: queues } },
-])("requireFifoHomes accepts $what", ({ us, bestEffortFifoQueues }) => {
-  expect(listFaults(aNetwork(us, { requireFifoHomes: true, bestEffortFifoQueues }))).toEqual([]);
+])("accepts $what", ({ us, bestEffortFifoQueues }) => {
+  expect(listFaults(aNetwork(us, { bestEffortFifoQueues }))).toEqual([]);
 });
 
-test("requireFifoHomes names a narrower policy that takes the home away", () => {
+test("names a narrower policy that takes the home away", () => {
   const destinationPolicies = [wildcardHome, { destination: name, replayDelay: 5 }];
-  expect(listFaults(aNetwork({ queues, destinationPolicies }, { requireFifoHomes: true }))).toEqual(
-    [expect.stringContaining('add "home": "us" to the policy for queue://orders.fifo')],
-  );
+  expect(listFaults(aNetwork({ queues, destinationPolicies }))).toEqual([
+    expect.stringContaining('add "home": "us" to the policy for queue://orders.fifo'),
+  ]);
 });
 
 test("init's file refuses a new FIFO queue until it has the policy that the error gives", () => {
@@ -70,18 +66,14 @@ test.for(["orders", "topic://prices.fifo", "a.fifo,b"])(
   },
 );
 
-test("bestEffortFifoQueues ends the suggestion of a home", () => {
-  const file = aNetwork({}, { defaults: { queues } });
-  expect(suggestHomes(parseValidNetwork(file))).toHaveLength(1);
-  expect(suggestHomes(parseValidNetwork({ ...file, bestEffortFifoQueues: queues }))).toEqual([]);
-});
-
-test("neither key changes the stored configuration, even of a listed queue with a home", () => {
+test("bestEffortFifoQueues does not change the stored configuration, even of a listed queue with a home", () => {
   const us = {
     queues: [name, "logs.fifo"],
     destinationPolicies: [{ destination: name, home: "us" }],
   };
   const store = (rest: object): string =>
     JSON.stringify(getBrokerConfig(parseValidNetwork(aNetwork(us, rest)), brokerId("us")));
-  expect(store({ requireFifoHomes: true, bestEffortFifoQueues: [">"] })).toBe(store({}));
+  expect(store({ bestEffortFifoQueues: [">"] })).toBe(
+    store({ bestEffortFifoQueues: ["logs.fifo"] }),
+  );
 });

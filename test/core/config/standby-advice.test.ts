@@ -2,7 +2,6 @@
 import { describe, expect, test } from "vitest";
 import { describeCoverageGaps } from "../../../core/config/coverage.ts";
 import { describeProtections } from "../../../core/config/protection.ts";
-import { describeConfigWarning, isToleratedWarning } from "../../../core/config/warning.ts";
 import { listFaults, parseValidNetwork } from "./parse.ts";
 
 const link = { link: "us <-> eu", standby: "sync" };
@@ -60,9 +59,9 @@ describe("a virtual destination", () => {
     expect(listMissingRules(aFile(us, {}, { links: ["us <-> eu"] }))).toEqual(expected);
   });
 
-  test("is not covered, but passes a strict check", () => {
+  test("gets a warning, and is not covered", () => {
     const network = parseValidNetwork(aFile(orders(["billing"])));
-    expect(network.warnings.map(({ warning }) => isToleratedWarning(warning))).toEqual([true]);
+    expect(network.warnings.map(({ warning }) => warning)).toEqual(["standby-missing-rule"]);
     expect(describeCoverageGaps(network)).toContainEqual(
       expect.stringMatching(/^Not covered at us: the composite topic:..orders: eu lacks/),
     );
@@ -106,11 +105,9 @@ describe("exemptions of every queue and topic", () => {
   ];
   const defaults = { destinationPolicies };
 
-  test("leave nothing protected", () => {
-    const network = parseValidNetwork(aFile({}, {}, { defaults }));
-    expect(describeProtections(network)).toEqual([]);
-    expect(network.warnings.map(describeConfigWarning)).toEqual([
-      expect.stringMatching(/^nothing is protected by `links.0.standby`/),
+  test("are refused, because they leave nothing protected", () => {
+    expect(listFaults(aFile({}, {}, { defaults }))).toEqual([
+      expect.stringMatching(/^`links.0.standby` \("sync"\): protects nothing.* Remove the widest/),
     ]);
   });
 
@@ -120,6 +117,32 @@ describe("exemptions of every queue and topic", () => {
     const network = parseValidNetwork(aFile(us, {}, { defaults }));
     expect(describeProtections(network)).toContain("queue://jobs at us: sync copies at eu");
     expect(network.warnings).toEqual([]);
+  });
+});
+
+describe("a broker's policy that replaces one of `defaults` with a standby", () => {
+  function listFaultsOf(own: object, links: unknown[] = ["us <-> eu"], standby: unknown = "eu") {
+    const defaults = { destinationPolicies: [{ destination: "jobs", standby }] };
+    const us = { destinationPolicies: [{ destination: "queue://jobs", ...own }] };
+    return listFaults(aFile(us, {}, { defaults, links }));
+  }
+  const refusal =
+    '`brokers.us.destinationPolicies.0.destination` ("queue://jobs"): replaces ' +
+    "`defaults.destinationPolicies.0`, and so loses its standby. Repeat `standby` in this " +
+    'policy, or write "standby": false';
+
+  test("is refused if it states no standby", () => {
+    expect(listFaultsOf({ rateLimit: 1 })).toEqual([refusal]);
+  });
+
+  test.for([false, "eu"])("may state the standby %s", (standby) => {
+    expect(listFaultsOf({ standby })).toEqual([]);
+  });
+
+  test("may inherit the same standby from a link, but not a weaker one", () => {
+    const standby = { broker: "eu", mode: "sync", onFailure: "continue" };
+    expect(listFaultsOf({}, [link], standby)).toEqual([]);
+    expect(listFaultsOf({}, [{ ...link, standby: "async" }], standby)).toEqual([refusal]);
   });
 });
 

@@ -53,7 +53,6 @@ const aLink = fc
 
 const aFile = fc.record({
   network: fc.constant("orders"),
-  edition: fc.constant(2027),
   brokers: fc.record({ us: aBroker("us-east-1", "eu"), eu: aBroker("eu-west-1", "us") }),
   links: fc.tuple(aLink),
 });

@@ -208,7 +208,6 @@ describe('"standby": false', () => {
 test.each([
   [{ links: [{ ...link, standby: true }] }, '`links.0.standby` (true): must be "sync" or "async"'],
   [{ standby: "sync" }, "write it in `links`"],
-  [{ edition: 2026 }, '`links.0.standby` ("sync"): needs "edition": 2027'],
   [{ links: [{ ...link, link: "us -> eu" }] }, 'needs a two-way link; write "us <-> eu"'],
   [{ links: [{ ...link, link: "us <-> ue" }] }, 'there is no broker "ue"'],
   [

@@ -128,18 +128,18 @@ interface Invocation {
   readonly keys: readonly string[];
   /** The fault of each store write, read and send, in the order of the calls. */
   readonly faults: readonly (Fault | null)[];
-  /** Runs without batch settlement, as version 0.1 does. */
-  readonly isOldVersion: boolean;
+  /** Writes claims without a batch, like those that version 0.1 has stored. */
+  readonly isUnbatched: boolean;
   readonly clockSkewMs: number;
 }
 
 /** Rounds of concurrent invocations. Every claim of one round has timed out by the next. */
-function arbitraryRounds(isOldVersion: fc.Arbitrary<boolean>, maxSkewMs: number) {
+function arbitraryRounds(isUnbatched: fc.Arbitrary<boolean>, maxSkewMs: number) {
   const fault = fc.oneof({ arbitrary: fc.constant(null), weight: 8 }, fc.constantFrom(...faults));
   const invocation = fc.record({
     keys: fc.array(fc.constantFrom(...allKeys), { minLength: 1, maxLength: 4 }),
     faults: fc.array(fault, { maxLength: 12 }),
-    isOldVersion,
+    isUnbatched,
     clockSkewMs: fc.integer({ min: 0, max: maxSkewMs }),
   });
   return fc.array(fc.array(invocation, { minLength: 1, maxLength: 3 }), { maxLength: 4 });
@@ -211,7 +211,7 @@ async function simulate(scheduler: fc.Scheduler, rounds: readonly (readonly Invo
     const faulty = injectFaults(store, run);
     const results = await deliverOnce(
       {
-        audit: invocation.isOldVersion ? faulty : createBatchingAudit(faulty, newId),
+        audit: invocation.isUnbatched ? faulty : createBatchingAudit(faulty, newId),
         attempt: newId(),
         handlerTimeoutMs,
         sendBatch: (batch) =>
@@ -227,7 +227,7 @@ async function simulate(scheduler: fc.Scheduler, rounds: readonly (readonly Invo
     }
   }
 
-  const last = { keys: allKeys, faults: [], isOldVersion: false, clockSkewMs: 0 };
+  const last = { keys: allKeys, faults: [], isUnbatched: false, clockSkewMs: 0 };
   for (const [index, round] of [...rounds, [last]].entries())
     await scheduler.waitFor(Promise.all(round.map((entry) => invoke(entry, 2 * index * laterMs))));
   return { lost: [...lost, ...allKeys.filter((key) => !delivered.has(key))], sentAfterSettle };
@@ -254,7 +254,7 @@ describe("with interleaved calls, crashes and lost responses", () => {
       options,
     ));
 
-  test("loses no message beside version 0.1, even with skewed clocks", () =>
+  test("loses no message beside claims without a batch, even with skewed clocks", () =>
     fc.assert(
       fc.asyncProperty(fc.scheduler(), arbitraryRounds(fc.boolean(), laterMs), async (...args) => {
         expect((await simulate(...args)).lost).toEqual([]);

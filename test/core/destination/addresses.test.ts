@@ -84,15 +84,6 @@ describe("addresses of a broker", () => {
     expect(name).toBe(expected);
   });
 
-  test("keeps the deprecated member names", () => {
-    expect(us).toMatchObject({
-      place: us.location,
-      brainTable: us.stateTable,
-      ownQueue: us.clientQueue,
-      nameOf: us.resourceName,
-    });
-  });
-
   test("a topic's name may be three times as long as a queue's", () => {
     const name = "x".repeat(200);
     expect(us.topic(name)).toBe(`spanmq-orders-us-t-${name}`);

@@ -9,7 +9,9 @@ import {
   readBrokerRecord,
 } from "../../../core/broker/state/rows.ts";
 import { type ApprovableEvent, approveEvent } from "../../../core/broker/trust/approvals.ts";
+import { approveGrant, getRemovalSubject } from "../../../core/broker/trust/consumer-approvals.ts";
 import { identifySender } from "../../../core/broker/trust/sender.ts";
+import { toDestination, toDestinationKey } from "../../../core/destination/destination.ts";
 import type { DurableKey } from "../../../core/destination/durable-queue.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { encodeProbe } from "../../../core/message/formats/probe.ts";
@@ -30,14 +32,14 @@ const peerC = "AROAC:spanmq-test-c-control";
 const dispatch = "AROAA:spanmq-test-a-dispatch";
 
 /** Broker a has the peers b and c, and b is its standby. Every event here is sent to a. */
-function defineNetwork(restrictCommands = false) {
+function defineNetwork() {
   const destinationPolicies = [{ destination: "queue://jobs", standby: { broker: "b" } }];
-  const brokers = { a: { destinationPolicies, deployment: { restrictCommands } } };
+  const brokers = { a: { destinationPolicies } };
   return networkOf("a <-> b, a <-> c", {}, { brokers });
 }
 
-function createNetwork(restrictCommands = false) {
-  return simulate(defineNetwork(restrictCommands));
+function createNetwork() {
+  return simulate(defineNetwork());
 }
 
 /** Sends through the control queue, and returns the refusals that follow. */
@@ -53,6 +55,14 @@ async function send(net: SimulatedNetwork, senderId: string, event: object): Pro
 function approve(net: SimulatedNetwork, event: object): Promise<void> {
   const ports = { stateStore: net.broker("a").stateStore, hash: sha256 };
   return approveEvent(ports, event as ApprovableEvent, net.now());
+}
+
+/** Approves the removal of the one subscription, as a consumer of `topic` can. */
+async function approveRemoval(net: SimulatedNetwork, topic = "topic://prices"): Promise<void> {
+  const { stateStore } = net.broker("a");
+  const [row = expect.fail("there is no subscription")] = await durableRows(stateStore).list();
+  const grant = toDestinationKey(toDestination(topic));
+  await approveGrant({ stateStore, hash: sha256 }, grant, getRemovalSubject(row.value), net.now());
 }
 
 function aHello(counter: number): Hello {
@@ -222,21 +232,15 @@ test("a deployment repairs a future epoch that an earlier version stored", async
 });
 
 describe("a link command", () => {
-  async function setUp(restrictCommands: boolean) {
-    const net = await createNetwork(restrictCommands);
+  async function setUp() {
+    const net = await createNetwork();
     await net.startConsumer("b", orders);
     const stop = { event: "command", link: "a:to-b", run: "stop", counter: net.now() };
     return { net, stop, isStopped: async () => !(await net.linkCandidates("a", orders)).length };
   }
 
-  test("is accepted from any client without restrictCommands", async () => {
-    const { net, stop, isStopped } = await setUp(false);
-    expect(await send(net, producer, stop)).toEqual([]);
-    expect(await isStopped()).toBe(true);
-  });
-
-  test("needs an approval of exactly that command with restrictCommands", async () => {
-    const { net, stop, isStopped } = await setUp(true);
+  test("needs an approval of exactly that command", async () => {
+    const { net, stop, isStopped } = await setUp();
     for (const other of [{ run: "start" }, { link: "a:to-c" }, { counter: 1 }])
       await approve(net, { ...stop, ...other });
     expect(await send(net, producer, stop)).toEqual(refused);
@@ -247,7 +251,7 @@ describe("a link command", () => {
   });
 
   test("is refused an hour after its approval, which a later command deletes", async () => {
-    const { net, stop } = await setUp(true);
+    const { net, stop } = await setUp();
     const { control, stateStore } = net.broker("a");
     const ports = { stateStore, hash: sha256 };
     await approveEvent(ports, stop as ApprovableEvent, net.now() - hour - 1);
@@ -260,7 +264,7 @@ describe("a link command", () => {
   });
 });
 
-test("a promotion needs an operator's approval, even without restrictCommands", async () => {
+test("a promotion needs an operator's approval", async () => {
   const net = await createNetwork();
   const promotion = { from: "a", to: "b", epoch: net.now(), isPlanned: true };
   await approve(net, { event: "promotion", promotion });
@@ -274,9 +278,9 @@ test("a promotion needs an operator's approval, even without restrictCommands", 
   expect(await readPromotions(net, "b")).toMatchObject([promotion]);
 });
 
-describe("an offline durable subscription, with restrictCommands", () => {
+describe("an offline durable subscription", () => {
   async function setUp() {
-    const net = await createNetwork(true);
+    const net = await createNetwork();
     await (await subscribeDurable(net, "a", "topic://prices")).close();
     await sendAndRun(net, "a", "topic://prices", ["kept"]);
     const read = async () => (await durableRows(net.broker("a").stateStore).list())[0]?.value;
@@ -296,22 +300,28 @@ describe("an offline durable subscription, with restrictCommands", () => {
     expect((await subscribeDurable(net, "a", "topic://prices")).bodies()).toEqual(["kept"]);
   });
 
+  test("stays despite the approval of another topic's consumer", async () => {
+    const { net, removal } = await setUp();
+    await approveRemoval(net, "topic://other");
+    expect(await send(net, producer, removal)).toEqual(refused);
+  });
+
   test("is removed with a consumer's approval", async () => {
     const { net, read, removal } = await setUp();
-    await approve(net, removal);
+    await approveRemoval(net);
     expect(await send(net, "AROACONSUMER:billing", removal)).toEqual([]);
     expect(await read()).toBeUndefined();
   });
 
   test("is redefined with a consumer's approval", async () => {
     const { net, read, removal } = await setUp();
-    await approve(net, removal);
+    await approveRemoval(net);
     await subscribeDurable(net, "a", "topic://other");
     expect((await read())?.consumer.destination).toBe("topic://other");
   });
 });
 
-describe("a shared subscription, with restrictCommands", () => {
+describe("a shared subscription", () => {
   const key = { clientID: "", subscriptionName: "workers" };
 
   async function joinAndLeave(net: SimulatedNetwork, topic: string, durable: DurableKey) {
@@ -323,18 +333,18 @@ describe("a shared subscription, with restrictCommands", () => {
   }
 
   test("needs an approval to be removed or redefined, if it is durable", async () => {
-    const net = await createNetwork(true);
+    const net = await createNetwork();
     const original = await joinAndLeave(net, "topic://prices", key);
     const removal = { event: "unsubscribe", durable: key, madeAt: original?.madeAt };
     expect(await send(net, producer, removal)).toEqual(refused);
     expect(await joinAndLeave(net, "topic://other", key)).toEqual(original);
-    await approve(net, removal);
+    await approveRemoval(net);
     const redefined = await joinAndLeave(net, "topic://other", key);
     expect(redefined?.consumer.destination).toBe("topic://other");
   });
 
   test("is redefined and removed without an approval, if it is not durable", async () => {
-    const net = await createNetwork(true);
+    const net = await createNetwork();
     await joinAndLeave(net, "topic://prices", { ...key, transient: true });
     const redefined = await joinAndLeave(net, "topic://other", { ...key, transient: true });
     expect(redefined?.consumer.destination).toBe("topic://other");

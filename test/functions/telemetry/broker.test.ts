@@ -100,7 +100,7 @@ describe("broker observer", () => {
   ])("builds only the lines that the level $level keeps", ({ level, lineCount }) => {
     vi.stubEnv("POWERTOOLS_LOG_LEVEL", level);
     const source = { broker: brokerId("us"), metricOwner: { network: "n" } };
-    const sinks = createPowertoolsSinks({ ...source, hasLegacyMetrics: false }, "spanmq-dispatch");
+    const sinks = createPowertoolsSinks(source, "spanmq-dispatch");
     vi.unstubAllEnvs();
     const log = vi.fn();
     createObserver({ ...sinks, log, count() {} }).dispatched(outcomes);
@@ -264,7 +264,7 @@ describe("Powertools output", () => {
     for (const { stream, write } of streams) stream.write = write;
   });
 
-  const source = { broker: brokerId("a"), metricOwner: { network: "n" }, hasLegacyMetrics: true };
+  const source = { broker: brokerId("a"), metricOwner: { network: "n" } };
 
   test.for([
     { level: "INFO", ids: ['"messageIds":["m1","m2"]'] },

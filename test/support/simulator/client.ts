@@ -42,7 +42,7 @@ import { createSimulatedStandbyClient } from "./client-standby.ts";
 import { type Disturbance, noDisturbance } from "./disturbance.ts";
 
 export type ConsumerOptions = Partial<Omit<ConsumerSpec, "destination">> & {
-  /** False imitates a durable subscriber of 0.3, for the whole connection. */
+  /** False imitates a bridge's durable subscriber, for the whole connection. */
   readonly sendsReceipts?: false;
 };
 

@@ -91,7 +91,7 @@ it.each([
   const file = parse(renderProject(".", "network.jsonc")["network.jsonc"] ?? "");
   const target = { broker: "eu", destination: `${bridge.source.destination}.copy.fifo` };
   const jmsBridges = [{ name: "b", target, qualityOfServiceMode: "DUPLICATES_OK", ...bridge }];
-  const config = aBrokerConfig({ ...file, jmsBridges, requireFifoHomes: false }, "us");
+  const config = aBrokerConfig({ ...file, jmsBridges, bestEffortFifoQueues: [">"] }, "us");
   const { own } = createAddressResolver(config, sha256);
   const counted: string[] = [];
   const ports = {

@@ -74,13 +74,12 @@ function pointingAt(
 }
 
 describe("dispatch", () => {
-  test("copies a peer's body, and sends a pointer that older readers refuse", async () => {
+  test("copies a peer's body, and sends a pointer to the copy", async () => {
     const { store, find, dispatch, bucketOf, sentRequests } = setUp();
     store(b);
     expect(await dispatch(pointingAt(bucketOf(b)))).toMatchObject([{ action: "delete" }]);
     const { wire } = sentRequests[0] ?? expect.fail("nothing was sent");
     expect(readWirePointer(wire)).toEqual({ bucket: bucketOf(a), key, bytes: 4 });
-    expect(JSON.parse(wire.attributes.SpanMQ?.value ?? "").min).toBeGreaterThan(3);
     expect(find(a)?.bytes).toEqual(Buffer.from("body"));
   });
 
@@ -92,7 +91,6 @@ describe("dispatch", () => {
     const record = pointingAt(bucket);
     await dispatch(record);
     expect(sentRequests).toMatchObject([{ target: { to: "queue" }, wire: { body: record.body } }]);
-    expect(JSON.parse(sentRequests[0]?.wire.attributes.SpanMQ?.value ?? "").min).toBeUndefined();
     expect(bodies.calls).toEqual([]);
   });
 

@@ -120,7 +120,7 @@ describe("two versions of the wire format", () => {
     });
   });
 
-  test("keeps the signed text of version 1, which older brokers verify", () => {
+  test("keeps the signed text of version 1, which waiting messages have", () => {
     const hop = { v: 1, id: "m", from: us, path: [eu], destination: "queue://a" };
     const signed: string[] = [];
     const sign = (texts: readonly string[]) => texts.map((text) => `${signed.push(text)}`);

@@ -62,7 +62,7 @@ test.for([true, false])(
   async (countsFailures) => {
     const configure = (a: object) =>
       networkOf(pair, {}, { brokers: { a: { queues: ["jobs"], ...a } } });
-    const network = await simulate(configure({}), { edition: 2027 });
+    const network = await simulate(configure({}));
     network.send("a", jobs, ["m"]);
     await network.run();
     await network.redeploy(

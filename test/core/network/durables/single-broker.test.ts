@@ -158,25 +158,22 @@ describe("a durable subscription on one broker", () => {
 });
 
 describe("unsubscribe", () => {
-  test.for([{}, { deployment: { restrictCommands: true } }, { edition: 2026 }, { edition: 2027 }])(
-    "deletes the subscription, its queue and its messages with %j",
-    async (settings) => {
-      const net = await createSingleBroker(settings);
-      const { client } = await subscribe(net, "a");
-      await client.close();
-      await send(net, "a", ["lost"]);
-      await net.connect("a").unsubscribe(durable);
-      await net.run(day + 600_000);
-      expect([
-        await durablesAt(net, "a"),
-        queuesOf(net),
-        subscriptionsAt(net, "a"),
-        await net.broker("a").stateStore.list("presence", topic),
-      ]).toEqual([[], [], [], []]);
-      expect((await subscribe(net, "a")).client.bodies()).toEqual([]);
-      expect(net.problems()).toEqual([]);
-    },
-  );
+  test("deletes the subscription, its queue and its messages", async () => {
+    const net = await createSingleBroker();
+    const { client } = await subscribe(net, "a");
+    await client.close();
+    await send(net, "a", ["lost"]);
+    await net.connect("a").unsubscribe(durable);
+    await net.run(day + 600_000);
+    expect([
+      await durablesAt(net, "a"),
+      queuesOf(net),
+      subscriptionsAt(net, "a"),
+      await net.broker("a").stateStore.list("presence", topic),
+    ]).toEqual([[], [], [], []]);
+    expect((await subscribe(net, "a")).client.bodies()).toEqual([]);
+    expect(net.problems()).toEqual([]);
+  });
 
   test("leaves a subscription that has an active subscriber", async () => {
     const net = await createSingleBroker();

@@ -118,14 +118,6 @@ describe("a peer gets no pack", () => {
     await net.run(2_000);
     expect(await deliver(bodies("g", 3), 2_000)).toEqual([1, 1, 1]);
   });
-
-  test("once it is deployed with JSON headers, to go back to version 0.1", async () => {
-    const { net, deliver } = await start();
-    expect(await deliver(bodies("g", 3))).toEqual([3]);
-    await net.redeploy("b", { ...defineNetwork(), headerEncoding: "json" });
-    await net.run(minute + 2_000);
-    expect(await deliver(bodies("h", 3))).toEqual([1, 1, 1]);
-  });
 });
 
 describe("the sender of a pack", () => {

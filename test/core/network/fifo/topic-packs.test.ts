@@ -117,22 +117,6 @@ describe("a FIFO topic's group", () => {
       expect(countsFor("b")).toEqual([1, 1, 1]);
     },
   );
-
-  test("is not packed for a peer that is going back to version 0.1, even if parked", async () => {
-    let isDown = false;
-    const { net, countsFor, received } = await start(defineNetwork(), "b", (request) =>
-      isDown && isFor("b", request) ? inDoubt : undefined,
-    );
-    await net.redeploy("b", { ...defineNetwork(), headerEncoding: "json" });
-    await net.run(minute + 2_000);
-    isDown = true;
-    net.publishInOrder("a", topic, bodies("g", 5));
-    await net.run(1_000);
-    isDown = false;
-    await net.run(5 * minute);
-    expect(new Set(countsFor("b"))).toEqual(new Set([1]));
-    expect(received()).toEqual([bodies("g", 5)]);
-  });
 });
 
 describe("a failing route", () => {

@@ -98,14 +98,6 @@ describe("a deduplication id", () => {
     await net.run();
     expect(consumer.bodies()).toEqual(["m"]);
   });
-
-  it("leaves nothing in the header that an older peer or consumer would refuse", async () => {
-    const { net, producer } = await start("queue://other");
-    await producer.send(orders, "m", x);
-    await net.run();
-    const header = JSON.parse(net.peekQueue("a", orders)[0]?.attributes.SpanMQ?.value ?? "");
-    expect(header).not.toHaveProperty("min");
-  });
 });
 
 describe.for(["sync", "async"] as const)("a promotion with a %s standby", (mode) => {

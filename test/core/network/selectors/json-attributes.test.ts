@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
 import { toDestination } from "../../../../core/destination/destination.ts";
-import { encodePublish } from "../../../../core/message/encode/encode.ts";
 import { nativeSubscriber } from "../../../support/simulator/native.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 import { networkOf } from "../../../support/simulator/topologies.ts";
@@ -62,27 +61,12 @@ test.for([anyProducers, spanmqProducers])(
   },
 );
 
-test("delivers JSON headers until the operator confirms that every publisher is upgraded", async () => {
-  const network = buildNetwork(spanmqProducers);
-  const net = await simulate({ ...network, headerEncoding: "json" });
+test("delivers a client's message through a link's filter policy", async () => {
+  const net = await simulate(buildNetwork(spanmqProducers));
   const { local, remote } = await subscribeAtBothBrokers(net);
-  const properties = { kind: { type: "string", value: "fx" } } as const;
-  const settings = ["json", "auto", "auto"] as const;
-  for (const headerEncoding of settings) {
-    await net.redeploy("a", { ...network, headerEncoding });
-    await net.run(30 * minute);
-    const body = { type: "text", text: headerEncoding } as const;
-    net.cloud.topics.publish(
-      topicArn(net),
-      encodePublish({ destination: toDestination(topic), body, properties }, "json"),
-    );
-    await net.run();
-  }
-  expect([local.bodies(), remote.bodies(), countPolicies(net)]).toEqual([settings, settings, 0]);
-
-  await net.redeploy("a", { ...network, headerEncoding: "base64" });
+  net.publish("a", topic, ["m"], { properties: { kind: { type: "string", value: "fx" } } });
   await net.run();
-  expect(countPolicies(net)).toBe(1); // The link's. The local subscriber stays on the feed.
+  expect([local.bodies(), remote.bodies(), countPolicies(net)]).toEqual([["m"], ["m"], 2]);
 });
 
 test("sets no policy on the target topic of a bridge", async () => {

@@ -176,7 +176,7 @@ const publishedMessages = fc
     const forwarded = encodeMessage(message, { broker: us, signer: key.signer, hash: sha256 });
     return fc.constantFrom(
       encodePublish(aMessage({ destination: prices, properties })),
-      toPublication(hideUnsafeAttributes(forwarded), "base64"),
+      toPublication(hideUnsafeAttributes(forwarded)),
     );
   });
 
