@@ -314,7 +314,7 @@ describe("an offline durable subscription", () => {
   });
 
   test("is redefined with a consumer's approval", async () => {
-    const { net, read, removal } = await setUp();
+    const { net, read } = await setUp();
     await approveRemoval(net);
     await subscribeDurable(net, "a", "topic://other");
     expect((await read())?.consumer.destination).toBe("topic://other");
