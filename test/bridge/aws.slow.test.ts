@@ -33,7 +33,10 @@ import { aBridge } from "./bridge-fixture.ts";
 const unusedQueues = providerContract(createQueue).map((_check, index) => `contract${index}`);
 const unusedTopics = ["contract0", "contract1", "contract2", "contract3"];
 const { clients, connectTo, env, running } = useEmulatedNetwork(
-  twoRegions({ queues: ["ordered.fifo", "far", ...unusedQueues], topics: [...unusedTopics] }),
+  {
+    ...twoRegions({ queues: ["ordered.fifo", "far", ...unusedQueues], topics: [...unusedTopics] }),
+    bestEffortFifoQueues: ["ordered.fifo"],
+  },
   [],
 );
 const bridges: StandaloneBridge[] = [];

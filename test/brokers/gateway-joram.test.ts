@@ -19,7 +19,7 @@ test("passes joram-jms-tests, except the listed tests", { timeout: 420_000 }, as
     queues: [`${orderedQueue}.fifo`],
   };
   const network = await startNetwork(
-    { network: "joram", brokers: { us } },
+    { network: "joram", bestEffortFifoQueues: us.queues, brokers: { us } },
     { gateway: { fifo: [`queue://${orderedQueue}`] } },
   );
   onTestFinished(() => network.stop());

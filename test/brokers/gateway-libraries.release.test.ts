@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Gateway } from "../../gateway/index.ts";
 import type { LocalNetwork } from "../../local/network.ts";
+import { activeMqPolicy } from "./support/activemq-policy.ts";
 import { findFreePort } from "./support/broker.ts";
 import { prepareLibraryClients, startJava } from "./support/java.ts";
 import {
@@ -23,7 +24,7 @@ let gateway: Gateway;
 
 beforeAll(async () => {
   prepareLibraryClients();
-  network = await startOneRegion();
+  network = await startOneRegion({}, activeMqPolicy);
   gateway = await startOpenWireGateway(network, { stompPort: 0 });
 });
 

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import recorded from "./joram/results.json" with { type: "json" };
+import { activeMqPolicy } from "./support/activemq-policy.ts";
 import { runJoram } from "./support/joram.ts";
 import {
   startActiveMq,
@@ -11,7 +12,7 @@ import {
 const options = { timeout: 420_000 };
 
 async function startGateway(onProblem = (_problem: Error) => {}) {
-  const network = await startOneRegion();
+  const network = await startOneRegion({}, activeMqPolicy);
   onTestFinished(() => network.stop());
   const gateway = await startOpenWireGateway(network, { onProblem });
   onTestFinished(() => gateway.close());

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import type { Gateway } from "../../gateway/index.ts";
 import type { LocalNetwork } from "../../local/network.ts";
+import { activeMqPolicy } from "./support/activemq-policy.ts";
 import {
   type ScenarioRunner,
   startActiveMq,
@@ -19,7 +20,7 @@ let client: ScenarioRunner;
 
 beforeAll(async () => {
   [network, activeMq, client] = await Promise.all([
-    startOneRegion({ queues: ["batch.fifo", "declared"] }),
+    startOneRegion({ queues: ["batch.fifo", "declared"] }, activeMqPolicy),
     startActiveMq(),
     startScenarioRunner(6),
   ]);

@@ -73,6 +73,19 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
     return messages.map(({ text, headers }) => `${text} ${headers.redelivered}`).sort();
   }
 
+  let deadLetters: Promise<Awaited<ReturnType<StompClient["subscribe"]>>> | undefined;
+
+  /** Waits for a queue's dead letters. The tests share one subscription, so none steals another's. */
+  async function readDeadLetters(queue: string, count: number): Promise<string[]> {
+    deadLetters ??= connect().then((client) => client.subscribe("/queue/ActiveMQ.DLQ"));
+    const { received } = await deadLetters;
+    const list = () => received.filter(({ headers }) => headers["original-destination"] === queue);
+    await vi.waitUntil(() => list().length >= count, longWait);
+    return list()
+      .map(({ text }) => text)
+      .sort();
+  }
+
   test.for([
     ["1.0,1.1,1.2", "1.2"],
     ["1.1,1.0", "1.1"],
@@ -202,12 +215,8 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
   test("dead-letters only the message that a NACK names", async ({ expect }) => {
     const client = await connect();
     const subscription = await receiveThree(client, "/queue/nack", "client-individual");
-    const deadLetters = await client.subscribe("/queue/ActiveMQ.DLQ");
     await client.nack(await subscription.take(2));
-    const deadLetter = await client.waitFor(() =>
-      deadLetters.received.find(({ headers }) => headers["original-destination"] === "/queue/nack"),
-    );
-    expect(deadLetter.text).toBe("2");
+    expect(await readDeadLetters("/queue/nack", 1)).toEqual(["2"]);
     await client.disconnect();
     expect(await readRest("/queue/nack", 2)).toEqual(["1 true", "3 true"]);
   });
@@ -493,6 +502,17 @@ describe.concurrent.for(["ActiveMQ", "the gateway"] as const)("%s", (server) => 
         await (isGateway ? expect(subscription).rejects.toThrow(/ack|client-id/) : subscription);
       },
     );
+
+    test("for a NACK of a message without the header persistent", async ({ expect }) => {
+      const client = await connect();
+      const subscription = await client.subscribe("/queue/failed", { ack: "client-individual" });
+      await client.send("/queue/failed", "bare");
+      await client.nack(await subscription.take(1));
+      await client.send("/queue/failed", "persistent", persistent);
+      await client.nack(await subscription.take(2));
+      const kept = isGateway ? ["bare", "persistent"] : ["persistent"];
+      expect(await readDeadLetters("/queue/failed", kept.length)).toEqual(kept);
+    });
 
     test("for the headers of a message group", async ({ expect }) => {
       const client = await connect();

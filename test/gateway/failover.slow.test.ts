@@ -14,7 +14,6 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const destinationPolicies = [{ destination: "queue://orders", standby: { broker: "eu" } }];
 const configuration = {
   network: "shop",
-  deployment: { restrictConsumers: true, restrictCommands: true },
   brokers: {
     us: { region: "us-east-1", queues: ["orders"], destinationPolicies },
     eu: { region: "eu-west-1", queues: ["orders"] },

@@ -1,7 +1,6 @@
 import rhea from "rhea";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { createSelector } from "../../core/selector/create-selector.ts";
-import { toFilterPolicy } from "../../core/selector/sns-filter/filter-policy.ts";
 import { fromArtemisSelector } from "../../gateway/jms/consumer-request.ts";
 import { soon, startGateway } from "./jms/fake-gateway.ts";
 
@@ -11,7 +10,6 @@ const properties = {
   and: { type: "string", value: "3" },
   n: { type: "int", value: 3 },
 } as const;
-const translate = (selector: string) => fromArtemisSelector(selector, () => {});
 
 test.for([
   ['"my-prop" = 1', true],
@@ -27,24 +25,14 @@ test.for([
   ["my-prop = 1", false],
 ] as const)("%s is %s", ([selector, expected]) => {
   const matches = (text: string) => createSelector(text)({ id: "id", properties });
-  expect(matches(translate(selector))).toBe(expected);
-  expect(matches(`(${translate(selector)}) AND JMSMessageID <> 'other'`)).toBe(expected);
-  expect(matches(`(${translate(selector)}) AND JMSMessageID <> 'id'`)).toBe(false);
+  expect(matches(fromArtemisSelector(selector))).toBe(expected);
+  expect(matches(`(${fromArtemisSelector(selector)}) AND JMSMessageID <> 'other'`)).toBe(expected);
+  expect(matches(`(${fromArtemisSelector(selector)}) AND JMSMessageID <> 'id'`)).toBe(false);
 });
 
-test("changes only a selector in Artemis's syntax, and only that needs a new broker", () => {
-  const requireFeature = vi.fn();
-  expect(fromArtemisSelector(`a = '"'`, requireFeature)).toBe(`a = '"'`);
-  expect(requireFeature).not.toHaveBeenCalled();
-  fromArtemisSelector('"a" = 1', requireFeature);
-  expect(requireFeature).toHaveBeenCalledOnce();
-});
-
-test("asks a peer that lacks the syntax for every message", () => {
-  // Another name makes this version read the text as an ordinary selector too.
-  const ordinary = translate(`"my-prop" = 'x'`).replace("SpanMQ_", "");
-  expect(createSelector(ordinary)({})).toBe(true);
-  expect(toFilterPolicy([ordinary])).toHaveProperty("untranslatable");
+test("changes only a selector in Artemis's syntax", () => {
+  expect(fromArtemisSelector(`a = '"'`)).toBe(`a = '"'`);
+  expect(fromArtemisSelector('"a" = 1')).not.toBe('"a" = 1');
 });
 
 test("announces such a selector, and gives the column of a mistake", async () => {
@@ -57,6 +45,6 @@ test("announces such a selector, and gives the column of a mistake", async () =>
   });
   consume('"my-prop" = 1').catch(() => {});
   await soon(() => JSON.stringify(broker.events)).toContain(
-    JSON.stringify(translate('"my-prop" = 1')),
+    JSON.stringify(fromArtemisSelector('"my-prop" = 1')),
   );
 });

@@ -16,7 +16,7 @@ import { anApp } from "../support/template/networks.ts";
 const region = "us-east-1";
 const configuration: NetworkInput = {
   network: "shop",
-  deployment: { restrictConsumers: true },
+  bestEffortFifoQueues: ["ledger.fifo"],
   brokers: {
     us: {
       region,

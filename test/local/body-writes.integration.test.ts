@@ -22,7 +22,6 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const shared = { largeMessages: true, queues: ["files", "safe", "unread"] };
 const file = {
   network: "bodies",
-  edition: 2026,
   brokers: {
     us: {
       ...shared,
@@ -51,7 +50,7 @@ afterAll(async () => {
   await network?.stop();
 });
 
-test("clients upload, reply and make sync copies under the edition's condition", async () => {
+test("clients upload, reply and make sync copies under the bucket's condition for writes", async () => {
   const lengths: number[] = [];
   await us.consume("queue://safe", ({ text }) => void lengths.push(text.length));
   await us.consume("queue://files", (message) => us.reply(message, large));

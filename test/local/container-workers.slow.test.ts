@@ -13,6 +13,7 @@ beforeAll(async () => {
   const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 0 };
   network = await startNetwork({
     network: "media-dev",
+    bestEffortFifoQueues: ["ordered.fifo"],
     defaults: {
       queues: names,
       policy: { redeliveryPolicy },

@@ -16,6 +16,7 @@ beforeAll(async () => {
   const names = ["uploads", "jobs.fifo"];
   network = await startNetwork({
     network: "shop",
+    bestEffortFifoQueues: ["jobs.fifo"],
     defaults: { queues: names.map((name) => ({ name, entry: true })) },
     brokers: { us: { region: "us-east-1" }, eu: { region: "eu-west-1" } },
     links: ["us -> eu"],

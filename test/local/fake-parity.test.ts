@@ -1,6 +1,7 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createConnection } from "../../client/connection/connection.ts";
+import { withDefinitions } from "../../client/connection/definitions.ts";
 import {
   type Client,
   type SpanMqError,
@@ -168,7 +169,9 @@ function openReal() {
   const { context, problems, shutdown } = new FakeBroker();
   onTestFinished(() => shutdown.abort());
   const options = { clientID: "app", awsOptions: { env } };
-  return { connection: createConnection({ ...context, ...options }, shutdown.signal), problems };
+  const base = createConnection({ ...context, ...options }, shutdown.signal);
+  const connection = withDefinitions({ ...base, broker: context.config.broker }, context.onProblem);
+  return { connection, problems };
 }
 
 const rows = Object.entries(calls).flatMap(([code, group]) =>

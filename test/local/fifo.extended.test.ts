@@ -6,7 +6,7 @@ import {
 } from "@aws-sdk/client-sqs";
 import { describe, expect, test, vi } from "vitest";
 import { countQueueMessages } from "../../aws/sqs/depths.ts";
-import type { Client } from "../../client/index.ts";
+import type { SendOptions } from "../../client/index.ts";
 import { useNetwork } from "../client/test-network.ts";
 import { eventually, longWait } from "../support/eventually.ts";
 import { subscriberQueues, waitForIdleNetwork } from "../support/idle-network.ts";
@@ -14,12 +14,12 @@ import { runsReleaseTests } from "../support/release-only.ts";
 
 const declared = {
   queues: ["owned.fifo", "poisoned.fifo", "moved.fifo"],
-  destinationPolicies: [{ destination: "queue://moved.fifo", replayWhenNoConsumers: true }],
   topics: ["prices.fifo"],
 };
 const { clients, connectTo, running } = useNetwork(
   {
     network: "test",
+    bestEffortFifoQueues: declared.queues,
     brokers: {
       us: {
         ...{ region: "us-east-1", subscriptionGrace: 0, ...declared },
@@ -45,7 +45,10 @@ function byGroup(texts: readonly string[]) {
 }
 
 /** Sends sequentially, to fix the order within each group. */
-async function sendAll(send: Client["send"], destination: string): Promise<void> {
+async function sendAll(
+  send: (destination: string, text: string, options: SendOptions) => Promise<string>,
+  destination: string,
+): Promise<void> {
   for (const text of messages) await send(destination, text, { groupId: text.slice(0, 1) });
 }
 

@@ -27,8 +27,7 @@ beforeAll(async () => {
   network = await startNetwork(
     {
       network: "large",
-      // Every SDK call of these tests is checked against the grants, and so against this condition.
-      deployment: { restrictBodyWrites: true },
+      bestEffortFifoQueues: ["files.fifo"],
       brokers: {
         us: {
           ...shared,

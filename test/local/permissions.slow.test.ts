@@ -44,6 +44,7 @@ type Broker = keyof typeof regions;
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["orders.fifo"],
   deployment: { restrictUnsubscribe: true, tags: { team: "orders" } },
   brokers: {
     us: {

@@ -50,7 +50,10 @@ beforeAll(async () => {
       },
     ],
   };
-  network = await startNetwork({ network: "n", brokers: { us } }, { subscriptionGraceSeconds: 0 });
+  network = await startNetwork(
+    { network: "n", bestEffortFifoQueues: ["strict.fifo", "plain.fifo"], brokers: { us } },
+    { subscriptionGraceSeconds: 0 },
+  );
   const env = network.environmentFor(region);
   client = await connect({ network: "n", broker: "us", env, clientID: "app", onProblem: () => {} });
   await client.consume("ActiveMQ.DLQ", (message) => deadLetters.push(message));
@@ -165,7 +168,7 @@ describe.concurrent("on the emulators", () => {
     );
   });
 
-  test("an unrecoverable message is dead-lettered without a policy, and can be redriven", async () => {
+  test("an unrecoverable message is dead-lettered at once, and can be redriven", async () => {
     const handled: string[] = [];
     let isFixed = false;
     function handler(message: SpanMqMessage) {

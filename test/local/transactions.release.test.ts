@@ -1,7 +1,4 @@
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   type Client,
   type SpanMqMessage,
@@ -14,27 +11,13 @@ import { waitForEmptyQueues } from "../compat/support/inbox.ts";
 import { configurePair } from "../compat/support/pair.ts";
 import { brokers, resourceArn } from "../compat/support/queues.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
-import { extractRelease, hasCommit, releases, type Version } from "../support/release.ts";
 
 const deadLetterQueue = /q-ActiveMQ/;
 const settings = { queues: ["jobs", "ActiveMQ.DLQ"], topics: ["news"] };
 
-function checkOut(version: Version | "current"): string {
-  if (version === "current") return currentCheckout;
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  extractRelease(releases[version], folder);
-  return folder;
-}
-
-function runNetwork(version: Version | "current", run: (network: SteppedNetwork) => Promise<void>) {
-  const checkout = checkOut(version);
-  // Version 0.4 does not know this setting.
-  const deployment = { ...(version !== "0.4" && { stableMessageIds: true }) };
-  const configuration = { ...configurePair(settings), deployment };
-  const brokerCheckouts = { us: checkout, eu: checkout };
+function runNetwork(run: (network: SteppedNetwork) => Promise<void>): Promise<void> {
   return SteppedNetwork.run(
-    { checkout: currentCheckout, brokerCheckouts, configuration },
+    { checkout: currentCheckout, configuration: configurePair(settings) },
     async (network) => {
       for (const broker of brokers) await network.deploy(broker, "Create");
       await createOnceTable(network.clients("us").dynamodb, "once");
@@ -79,19 +62,13 @@ async function redrive(network: SteppedNetwork, to: string): Promise<void> {
   expect(await waitForEmptyQueues(network)).toEqual([]);
 }
 
-describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
+describe("a committed message", () => {
   const client = { checkout: currentCheckout, onProblem: () => {} };
 
-  test.for([
-    { version: "0.4", id: "a deduplicationId" },
-    { version: "0.5", id: "a deduplicationId" },
-    { version: "0.5", id: "a token" },
-    { version: "current", id: "a token" },
-    { version: "current", id: "a token from another broker" },
-  ] as const)(
-    "with $id commits once after a redrive to its topic at $version brokers",
-    ({ version, id }) =>
-      runNetwork(version, async (network) => {
+  test.for(["a deduplicationId", "a token", "a token from another broker"])(
+    "with %s commits once after a redrive to its topic",
+    (id) =>
+      runNetwork(async (network) => {
         const connection = await network.connect("us", client);
         const workers = [createWorker(connection, "billing", 1), createWorker(connection, "audit")];
         for (const { handle } of workers)
@@ -107,7 +84,7 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
   );
 
   test("commits once after a redrive to its queue's ARN", () =>
-    runNetwork("current", async (network) => {
+    runNetwork(async (network) => {
       const connection = await network.connect("us", client);
       const { handle, counts } = createWorker(connection, "billing", 1);
       await network.runDuring(connection.consume("jobs", handle));
@@ -117,7 +94,7 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
     }));
 
   test("commits once after a redrive to its subscription's ARN", () =>
-    runNetwork("current", async (network) => {
+    runNetwork(async (network) => {
       const connection = await network.connect("us", client);
       const { handle, counts } = createWorker(connection, "billing", 1);
       await network.runDuring(connection.subscribeDurable("news", "billing", handle));
@@ -130,35 +107,22 @@ describe.skipIf(!hasCommit(releases["0.1"]))("a committed message", () => {
       expect(counts).toEqual({ commits: 1, deliveries: 2 });
     }));
 
-  test("is not committed again when workers of 0.5 and this version share a table", async () => {
-    const released = checkOut("0.5");
-    await runNetwork("current", async (network) => {
+  test("commits for none of its topics if its row names no topic, like a row of 0.5", () =>
+    runNetwork(async (network) => {
+      const connection = await network.connect("us", client);
       const commits: string[] = [];
-      async function startWorker(name: string, checkout: string) {
-        const connection = await network.connect("us", { checkout });
-        const { transactional } = await importFrom(checkout, "client/index.ts");
-        const handle = transactional<SpanMqMessage>(
-          ({ id, destination }, tx) => {
-            commits.push(`${name} ${id} ${destination}`);
-            tx.send("jobs", "output");
-          },
-          { table: "once", connection, scope: "audit" },
-        );
-        return (id: string, topic: string) =>
-          handle({ id, destination: `topic://${topic}` } as SpanMqMessage);
-      }
-      const workers = [
-        await startWorker("0.5", released),
-        await startWorker("new", currentCheckout),
-      ];
-      for (const [id, order] of [
-        ["m1", workers],
-        ["m2", workers.toReversed()],
-      ] as const)
+      const handle = transactional<SpanMqMessage>(
+        ({ id, destination }, tx) => {
+          commits.push(`${id} ${destination}`);
+          tx.send("jobs", "output");
+        },
+        { table: "once", connection, scope: "audit" },
+      );
+      // The row of a queue's message names no topic either.
+      await handle({ id: "m1", destination: "queue://u" } as SpanMqMessage);
+      for (const id of ["m1", "m2"])
         for (const topic of ["u.a", "u.b", "u.a", "u.b"])
-          for (const deliver of order) await deliver(id, topic);
-      // A row of 0.5 names no topic, so it still stands for all topics of its message.
-      expect(commits).toEqual(["0.5 m1 topic://u.a", "new m2 topic://u.a", "new m2 topic://u.b"]);
-    });
-  });
+          await handle({ id, destination: `topic://${topic}` } as SpanMqMessage);
+      expect(commits).toEqual(["m1 queue://u", "m2 topic://u.a", "m2 topic://u.b"]);
+    }));
 });

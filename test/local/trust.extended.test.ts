@@ -9,7 +9,7 @@ import { runsReleaseTests } from "../support/release-only.ts";
 
 const region = "us-east-1";
 
-test("with restrictCommands, the client and the admin API work, and a bare command is refused", async () => {
+test("the client and the admin API work, and a bare command is refused", async () => {
   const lines: string[] = [];
   for (const stream of [process.stdout, process.stderr])
     vi.spyOn(stream, "write").mockImplementation((line) => lines.push(String(line)) > 0);
@@ -17,7 +17,6 @@ test("with restrictCommands, the client and the admin API work, and a bare comma
   const network = await startNetwork(
     {
       network: "trust",
-      deployment: { restrictCommands: true },
       brokers: {
         us: { region, topics: ["a", "b"], networkConnectors: [{ name: "us-eu", to: "eu" }] },
         eu: { region: "eu-west-1" },
@@ -56,11 +55,10 @@ test("with restrictCommands, the client and the admin API work, and a bare comma
 });
 
 test.runIf(runsReleaseTests)(
-  "with restrictConsumers, a durable subscriber receives its backlog and unsubscribes",
+  "a restricted durable subscriber receives its backlog and unsubscribes",
   async () => {
     const network = await startNetwork({
       network: "granted",
-      deployment: { restrictConsumers: true },
       brokers: { us: { region, topics: ["a"] } },
     });
     onTestFinished(() => network.stop());

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNetwork } from "../../../local/network.ts";
+import { activeMqPolicy } from "../support/activemq-policy.ts";
 import { findFreePort } from "../support/broker.ts";
 import { startJava } from "../support/java.ts";
 
@@ -24,7 +25,7 @@ export async function startSpanMq(testCount: number): Promise<Server> {
     autoCreateDestinations: ["queue://>", "topic://>"],
   };
   const network = await startNetwork(
-    { network: "suite", edition: 2026, brokers: { us } },
+    { network: "suite", defaults: { policy: activeMqPolicy }, brokers: { us } },
     { subscriptionGraceSeconds: 0, gateway: { openwirePort: 0, onProblem() {} } },
   );
   await network.waitForRouting();

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { GetQueueAttributesCommand, ListQueuesCommand, type SQSClient } from "@aws-sdk/client-sqs";
 import { createGateway } from "../../../gateway/index.ts";
 import { startNetwork } from "../../../local/network.ts";
+import { activeMqPolicy } from "../support/activemq-policy.ts";
 import { startBroker } from "../support/broker.ts";
 import { getProgramName, outputQueue, type Program } from "./program.ts";
 import { gatewayRules, jmsRules } from "./rules.ts";
@@ -64,7 +65,12 @@ async function startGateways(programs: readonly Program[]): Promise<Target> {
     destinationPolicies: programs.flatMap(listPolicies),
   };
   const network = await startNetwork(
-    { network: "programs", brokers: { us } },
+    {
+      network: "programs",
+      defaults: { policy: activeMqPolicy },
+      bestEffortFifoQueues: ["ordered.>"],
+      brokers: { us },
+    },
     { onceTable: "once" },
   );
   await network.waitForRouting();

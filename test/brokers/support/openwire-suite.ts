@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import type { Gateway } from "../../../gateway/index.ts";
 import type { LocalNetwork } from "../../../local/network.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
+import { activeMqPolicy } from "./activemq-policy.ts";
 import { login, readServerIdentity } from "./java.ts";
 import type { JmsMessage } from "./jms-client.ts";
 import {
@@ -34,7 +35,7 @@ export function testOpenWireClient(version: 5 | 6): void {
 
   beforeAll(async () => {
     [network, activeMq, client] = await Promise.all([
-      startOneRegion({ destinationPolicies: [limitedQueues] }),
+      startOneRegion({ destinationPolicies: [limitedQueues] }, activeMqPolicy),
       version === 6 ? startActiveMq() : undefined,
       startScenarioRunner(version),
     ]);

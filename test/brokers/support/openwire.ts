@@ -44,12 +44,17 @@ export async function startActiveMq(peerUrl?: string) {
 }
 
 /** Starts the network `shop` with the one broker `us`, which creates every destination. */
-export function startOneRegion(broker: object = {}): Promise<LocalNetwork> {
+export function startOneRegion(broker: object = {}, policy: object = {}): Promise<LocalNetwork> {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
   const autoCreateDestinations = ["queue://>", "topic://>"];
   const us = { region: "us-east-1", subscriptionGrace: 0, autoCreateDestinations, ...broker };
-  return startNetwork({ network: "shop", brokers: { us } });
+  return startNetwork({
+    network: "shop",
+    defaults: { policy },
+    bestEffortFifoQueues: [">"],
+    brokers: { us },
+  });
 }
 
 export function startOpenWireGateway(

@@ -76,13 +76,11 @@ export async function startPeerNetwork(
   const config = {
     network: "shop",
     subscriptions,
+    bestEffortFifoQueues: ["ledger.fifo"],
     defaults: {
       queues: ["ledger.fifo"],
       topics: Object.values(subscriptions).map(({ topic }) => topic),
-      destinationPolicies: [
-        { destination: "queue://*.replayed", replayWhenNoConsumers: true },
-        { destination: "topic://*.unaudited", enableAudit: false },
-      ],
+      destinationPolicies: [{ destination: "topic://*.unaudited", enableAudit: false }],
     },
     brokers: { us: { region: regions.us, ...rules }, eu: { region: regions.eu, ...rules } },
     links: ["us <-> eu"],

@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createConnection } from "../../../client/connection/connection.ts";
+import { withDefinitions } from "../../../client/connection/definitions.ts";
 import { sweepOutbox } from "../../../client/index.ts";
 import { readPointer } from "../../../core/message/formats/pointer.ts";
 import { decodeSent } from "../../client/decode-sent.ts";
@@ -45,7 +46,8 @@ function redeliver({ broker }: Gateway, body: string): void {
 
 async function sweep({ name, env }: Table) {
   const broker = new FakeBroker();
-  const connection = createConnection({ ...broker.context, awsOptions: { env } });
+  const base = createConnection({ ...broker.context, awsOptions: { env } });
+  const connection = withDefinitions({ ...base, broker: broker.context.config.broker });
   const result = await sweepOutbox({ table: name, connection, minAgeMs: 0 });
   return { ...result, broker, messages: broker.sent.map(decodeSent) };
 }

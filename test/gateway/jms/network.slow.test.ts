@@ -13,6 +13,7 @@ const input = twoRegions({
   destinationPolicies: [{ destination: "queue://grouped", messageGroups: true }],
 });
 Object.assign(input.brokers.eu ?? {}, fifoQueues);
+input.bestEffortFifoQueues = fifoQueues.queues;
 // The emulator keeps a standard queue in order, and this fault does not.
 const network = useEmulatedNetwork(input, ["reorder"]);
 const gateways = new Map<string, Gateway>();

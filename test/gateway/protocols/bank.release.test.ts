@@ -117,7 +117,7 @@ test("every balance is exact after a SIGKILL at each step of a commit, in each p
   };
   // Without the network's own schedules, only the gateway can sweep.
   const network = await startNetwork(
-    { network: "bank", brokers: { us } },
+    { network: "bank", bestEffortFifoQueues: ["ledger.fifo"], brokers: { us } },
     { onceTable: "once", tick: false },
   );
   onTestFinished(() => network.stop());

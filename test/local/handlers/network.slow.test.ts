@@ -28,6 +28,7 @@ beforeAll(async () => {
   network = await startNetwork(
     {
       network: "shop",
+      bestEffortFifoQueues: ["jobs.fifo"],
       brokers: {
         us: { region: "us-east-1", queues: ["jobs.fifo"], topics: ["news", "prices"] },
         eu: {

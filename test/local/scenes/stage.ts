@@ -162,7 +162,7 @@ export function createStage(
     },
     /** Starts or stops a connector with the documented operator command. */
     command: async (broker: string, to: string, run: "start" | "stop"): Promise<void> => {
-      const link = linkId(addresses(broker).place.id, prefixConnector(group, `to-${to}`));
+      const link = linkId(addresses(broker).location.id, prefixConnector(group, `to-${to}`));
       const MessageBody = JSON.stringify({ event: "command", link, run, counter: Date.now() });
       await network.clients(broker).sqs.send(
         new SendMessageCommand({

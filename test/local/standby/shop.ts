@@ -23,6 +23,7 @@ export async function startShop(policy: { mode?: "sync"; onFailure?: "continue" 
   const network = await startNetwork(
     {
       network: "shop",
+      bestEffortFifoQueues: ["orders.ledger.fifo"],
       brokers: { us: describeBroker("us", "eu"), eu: describeBroker("eu", "us") },
       links: ["us <-> eu"],
     },

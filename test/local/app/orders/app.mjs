@@ -27,7 +27,6 @@ const queues = [{ name: "orders.fifo", entry: true }];
 const defaults = { destinationPolicies: [{ destination: "queue://orders.fifo", home: "us" }] };
 const network = readNetwork({
   network: "shop",
-  edition: 2027,
   defaults,
   brokers: { us: { ...env, queues } },
 });

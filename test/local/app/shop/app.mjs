@@ -29,7 +29,6 @@ const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 1000 
 const audit = { destination: "topic://news", clientID: "shop", subscriptionName: "audit" };
 const network = readNetwork({
   network: "shop",
-  edition: 2027,
   brokers: {
     us: { region: "us-east-1", account },
     eu: {
