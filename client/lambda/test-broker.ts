@@ -1,5 +1,5 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
-import type { Connection } from "../api/connection.ts";
+import type { BaseConnection } from "../api/base.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 
 /**
@@ -13,7 +13,7 @@ export const testConnectionKey: unique symbol = Symbol.for("spanmq.testConnectio
 
 /** The global object, on which `spanmq/testing` keeps the fake that replaces the default connection. */
 export interface TestConnectionScope {
-  [testConnectionKey]?: AsyncLocalStorage<() => Promise<Connection>>;
+  [testConnectionKey]?: AsyncLocalStorage<() => Promise<BaseConnection>>;
 }
 
 /** A message that the middleware gave back to the broker, to be dead-lettered. */

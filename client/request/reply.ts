@@ -1,6 +1,6 @@
 import { readIdList } from "../../core/jms-bridge/message.ts";
 import type { PropertyValue } from "../../core/message/message.ts";
-import type { Connection } from "../api/connection.ts";
+import type { BaseConnection } from "../api/base.ts";
 import type { ReceivedRequest } from "../api/request.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import type { MessageBody } from "../message/body.ts";
@@ -9,7 +9,7 @@ import { continueUnprotected } from "../standby/send-option.ts";
 
 /** Sends a reply to the request's `replyTo`, and returns the reply's message id. */
 export async function sendReply(
-  connection: Pick<Connection, "send" | "publish">,
+  connection: Pick<BaseConnection, "send" | "publish">,
   request: ReceivedRequest,
   body: MessageBody,
   options: SendOptions,

@@ -9,7 +9,7 @@ import {
   readNotice,
 } from "../../core/message/formats/dead-letter-notice.ts";
 import { withResolvers } from "../../core/with-resolvers.ts";
-import type { Connection } from "../api/connection.ts";
+import type { BaseConnection } from "../api/base.ts";
 import type { RequestOptions } from "../api/request.ts";
 import { checkInteger } from "../api/validation.ts";
 import { onAbort } from "../async/waiting.ts";
@@ -48,7 +48,7 @@ interface BrokerInbox {
 export type ReplyToProvider = (broker: BrokerInbox) => Promise<string>;
 
 /** What a requester needs from a single-broker or failover connection. */
-interface RequestTransport extends Pick<Connection, "consume"> {
+interface RequestTransport extends Pick<BaseConnection, "consume"> {
   /** Calls `getReplyTo` before each attempt to send. Returns the message id. */
   send(
     method: "send" | "publish",
@@ -228,11 +228,11 @@ function describeMissingRoutes(
  * which stays open as long as the connection.
  */
 class ReplyQueues {
-  readonly #consume: Connection["consume"];
+  readonly #consume: BaseConnection["consume"];
   readonly #onProblem: (problem: Error) => void;
   readonly #queues = new Map<string, ReplyQueue>();
 
-  constructor(consume: Connection["consume"], onProblem: (problem: Error) => void) {
+  constructor(consume: BaseConnection["consume"], onProblem: (problem: Error) => void) {
     this.#consume = consume;
     this.#onProblem = onProblem;
   }

@@ -1,6 +1,6 @@
 import { type Destination, toDestinationKey } from "../../core/destination/destination.ts";
 import type { TemporaryKind } from "../../core/destination/temporary.ts";
-import type { Consumer } from "../api/connection.ts";
+import type { BaseConsumer } from "../api/base.ts";
 import type { ConsumeOptions, SubscribeOptions } from "../api/options.ts";
 import type { TemporaryDestination } from "../api/request.ts";
 import type { ConnectionContext } from "../broker/context.ts";
@@ -40,7 +40,7 @@ export class TemporaryDestinations {
     destination: Destination,
     handler: MessageHandler,
     options: ConsumeOptions & Controlled & SubscribeOptions<unknown, string>,
-  ): Consumer {
+  ): BaseConsumer {
     if (this.#isClosing) throw closedError();
     const name = toDestinationKey(destination);
     const consumers = this.#consumersByName.get(name);

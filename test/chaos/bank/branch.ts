@@ -94,7 +94,7 @@ export function createBranch(
     };
     const { config } = net.broker(at);
     const host: TransactionHost = {
-      context: { id: connectionId(at), config, onProblem() {} },
+      context: { id: connectionId(at), config, watch: {} as never, onProblem() {} },
       createStore: () => store,
     };
     const send = (name: string, text: string, options: SendOptions = {}) =>
@@ -106,9 +106,11 @@ export function createBranch(
   async function runHandler(message: SpanMqMessage): Promise<unknown> {
     const { call, host, connection } = startProcess();
     if (kind === "transactional")
-      return transactional(({ text }, tx) => handler(text, tx), { table: at, connection, scope })(
-        message,
-      );
+      return transactional<SpanMqMessage>(({ text }, tx) => handler(text, tx), {
+        table: at,
+        connection,
+        scope,
+      })(message);
     const { writes, outputs } = await collectEffects(host, (tx) => handler(message.text, tx));
     await call("commit", () => apply(writes));
     return Promise.all(outputs.map((each) => connection.send(each.destination, toSendBody(each))));

@@ -69,7 +69,7 @@ function setUp(run = pay) {
   const broker = new FakeBroker();
   const context = { ...broker.context, awsOptions: { env }, disconnected: broker.shutdown.signal };
   const connection = createConnection(context);
-  const handler = transactional((_, tx) => run(tx), { table: "once", connection });
+  const handler = transactional<SpanMqMessage>((_, tx) => run(tx), { table: "once", connection });
   const handle = () => handler(message);
   async function leavePending(): Promise<void> {
     vi.spyOn(connection, "send").mockRejectedValueOnce(new Error("throttled"));

@@ -124,7 +124,7 @@ describe.for([
     const { store, increment, readCount } = await open();
     const options = connectTo(store);
     const waitForAll = createBarrier(5);
-    const handler = transactional(async (_, tx) => {
+    const handler = transactional<SpanMqMessage>(async (_, tx) => {
       tx.write(increment);
       tx.send("invoices", randomUUID());
       await waitForAll();
@@ -148,10 +148,13 @@ describe.for([
   test("commits once for each topic of a composite, also concurrently", async () => {
     const { store, increment, readCount } = await open();
     const waitForAll = createBarrier(6);
-    const handler = transactional((_, tx) => waitForAll().then(() => tx.write(increment)), {
-      ...connectTo(store),
-      scope: "audit",
-    });
+    const handler = transactional<SpanMqMessage>(
+      (_, tx) => waitForAll().then(() => tx.write(increment)),
+      {
+        ...connectTo(store),
+        scope: "audit",
+      },
+    );
     const deliverAll = () =>
       Promise.all(
         [..."abcabc"].map((name) =>

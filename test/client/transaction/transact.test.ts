@@ -75,7 +75,10 @@ test("commits each call without an id", async () => {
 test("does not take a message for a call with the same id", async () => {
   const { connection, options } = setUp();
   await transact(order, { ...options, id: "m1" });
-  const handler = transactional((_, tx) => order(tx), { ...options, scope: "transact" });
+  const handler = transactional<SpanMqMessage>((_, tx) => order(tx), {
+    ...options,
+    scope: "transact",
+  });
   await handler({ id: "m1", destination: "queue://q" } as SpanMqMessage);
   expect(connection.writes).toHaveLength(2);
 });
