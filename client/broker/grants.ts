@@ -7,8 +7,8 @@ import { SpanMqError } from "../errors/errors.ts";
 import type { ConnectionContext } from "./context.ts";
 
 /**
- * Writes the approvals that show a broker with `restrictConsumers` that this role has the
- * consumer's grants. Returns an `ACCESS_DENIED` error for the first grant that it lacks.
+ * Writes the approvals that show the broker that this role has the consumer's grants. Returns an
+ * `ACCESS_DENIED` error for the first grant that it lacks.
  *
  * @throws SpanMqError `ANNOUNCE_FAILED` if a write fails for another reason.
  */

@@ -171,11 +171,14 @@ describe("connect without DynamoDB", () => {
     });
   });
 
-  test("keeps the code of a timeout", async () => {
+  test("throws STORE_UNAVAILABLE for a timeout, and keeps it as the cause", async () => {
     const timeout = Object.assign(new Error("slow"), { name: "TimeoutError", code: "ETIMEDOUT" });
     const send = vi.spyOn(DynamoDBClient.prototype, "send").mockRejectedValue(timeout);
     onTestFinished(() => send.mockRestore());
-    expect(await connectWith(unavailable)).toBe(timeout);
+    expect(await connectWith(unavailable)).toMatchObject({
+      code: "STORE_UNAVAILABLE",
+      cause: timeout,
+    });
   });
 
   test("throws the same error from the calls of an open connection", async () => {
@@ -190,7 +193,7 @@ describe("connect without DynamoDB", () => {
   test.for([
     [{ status: 400, name: "ThrottlingException" }, "STORE_UNAVAILABLE"],
     [{ status: 400, name: "AccessDeniedException" }, undefined],
-    ["reset", "ECONNRESET"],
+    ["reset", "STORE_UNAVAILABLE"],
   ] as const)("gives %j the code %s", async ([fault, code]) => {
     const error = await connectWith(fault);
     expect(error).toBeInstanceOf(Error);
