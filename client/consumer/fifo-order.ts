@@ -8,7 +8,7 @@ import { SpanMqError } from "../errors/errors.ts";
 
 /**
  * Gives a FIFO queue's new consumer a private queue if it could otherwise read the backlog ahead of
- * earlier messages. Every broker version creates one for a consumer with a `prefetchSize`.
+ * earlier messages. The broker creates one for a consumer with a `prefetchSize`.
  *
  * Never rejects. After a failed read the consumer gets a private queue, which keeps the order.
  */

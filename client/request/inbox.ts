@@ -218,15 +218,8 @@ async function waitForInbox(
     await sleep(Math.min(delayMs, maxReadDelayMs), closed);
     closed.throwIfAborted();
     const record = await readConnection(context);
-    if (!record || record.counter < sequenceNumber) {
-      announcer.repeatAnnouncement();
-      continue;
-    }
-    if (record.inbox) return record;
-    throw new SpanMqError(
-      `broker ${broker} has no temporary destinations: deploy it with SpanMQ 0.2 or later`,
-      { code: "DESTINATION_NOT_FOUND" },
-    );
+    if (record?.inbox && record.counter >= sequenceNumber) return record;
+    announcer.repeatAnnouncement();
   }
   throw new SpanMqError(
     `broker ${broker} did not create an inbox within a minute: check its control function's log`,

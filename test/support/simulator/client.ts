@@ -168,7 +168,7 @@ export function createSimulatedClient(
             closed,
             approvalToken: connection,
             ...(sendsReceipts && { sendsReceipts }),
-            ...(temporaryCount > 0 && { inbox: true, followsInbox: true }),
+            ...(temporaryCount > 0 && { inbox: true }),
           },
         },
       },
