@@ -7,9 +7,9 @@ export const delayAnnotation = "x-opt-delivery-delay";
 export const timeAnnotation = "x-opt-delivery-time";
 
 /**
- * Every name with which ActiveMQ Classic or Artemis schedules a message. A send is refused if a
- * `strict` property cannot be obeyed. Sends with the other names have always been accepted, so such
- * a message is delivered at once and reported.
+ * Every name with which ActiveMQ Classic or Artemis schedules a message. The client refuses a
+ * send if one cannot be obeyed. A broker or gateway refuses only for a `strict` property. With the
+ * others, it delivers the message at once, and the property is reported.
  */
 const scheduleProperties: readonly (readonly [name: string, Meaning, "strict"?])[] = [
   [delayProperty, "delay", "strict"], // Classic, and Artemis's OpenWire and STOMP
