@@ -3,18 +3,17 @@ import { expect, test } from "vitest";
 import { runChecklist } from "../../admin/doctor/checklist.ts";
 import { runDoctor } from "../../admin/doctor/doctor.ts";
 import { readNetwork } from "../../infra/network/read-network.ts";
+import { permissivePolicy } from "../support/base-policy.ts";
 import { stubClient } from "../support/stub.ts";
 import { unusedEndpoint } from "../support/unused-endpoint.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
 
 const operatorsRoleArn = "arn:aws:iam::000000000000:role/operators";
 const deployment = { alarmTopic: "on-call", operatorsRoleArn };
-const policy = { replayWhenNoConsumers: true, redeliveryPolicy: { maximumRedeliveries: 5 } };
+const defaults = { policy: permissivePolicy };
 const ready = {
   network: "n",
-  edition: 2026,
   deployment,
-  defaults: { policy },
   brokers: { a: { region, queues: ["orders"] }, b: { region } },
   links: ["a <-> b"],
 };
@@ -44,15 +43,13 @@ async function listOpen(...args: Parameters<typeof check>): Promise<string[]> {
 test.for<[object, RegExp[]]>([
   [{}, []],
   [{ deployment: { ...deployment, logLevel: "info" } }, []],
-  [{ edition: undefined }, [/edition: Add "edition": 2027/, /alarms: .*alarmOnErrors/]],
-  [{ defaults: {} }, []],
+  [{ deployment: { ...deployment, alarmOnErrors: false } }, [/alarms: .*alarmOnErrors/]],
   [{ deployment: { operatorsRoleArn } }, [/alarms: Set deployment.alarmTopic/]],
   [{ deployment: { alarmTopic: "on-call" } }, [/operators: Set/]],
-  [{ defaults: {} }, [/redelivery: .* queue:..orders\.$/, /replay: .* queue:..orders\.$/]],
-  [{ defaults: {}, links: ["a -> b"], ...withA({}) }, [/redelivery: .* queue:..>/]],
+  [{ defaults }, [/redelivery: .* queue:..orders\.$/, /replay: .* queue:..orders\.$/]],
+  [{ defaults, links: ["a -> b"], ...withA({}) }, [/redelivery: .* queue:..>/]],
   [withA({}), []],
   [withA({ queues: ["ActiveMQ.DLQ"] }), []],
-  [{ ...fifo, requireFifoHomes: false }, [/homes: Give queue:..jobs.fifo/]],
   [{ ...fifo, bestEffortFifoQueues: ["jobs.fifo"] }, []],
   [
     withA({
@@ -114,11 +111,21 @@ test.for<[string, object, RegExp]>([
   expect(`${result}: ${message}`).toMatch(text);
 });
 
-test("passes the alarm step for a role that may not read the topic's attributes", async () => {
+test("names the grant of a role that may not read the topic's attributes", async () => {
   const answers = [subscribed("arn:aws:sns:1"), fail("AuthorizationErrorException")];
-  expect(await check({}, () => answers.shift()?.() ?? {})).toContainEqual(
-    expect.objectContaining({ result: "ok", message: expect.stringMatching(/GetTopicAttributes/) }),
-  );
+  expect(await listOpen({}, () => answers.shift()?.() ?? {})).toEqual([
+    expect.stringMatching(/^unknown alarms: .*lacks sns:GetTopicAttributes.*grantReadOnly/),
+  ]);
+});
+
+test("asks for the home of a FIFO queue that the network file does not declare", async () => {
+  const input = { ...ready, ...fifo, bestEffortFifoQueues: ["jobs.fifo"] };
+  const broker = createFakeBroker(input, "a", () => ({}));
+  const sns = stubClient(broker.sns, subscribed("arn:aws:sns:1"));
+  const checks = await runChecklist(toNetwork([broker]), { ...broker, sns }, readNetwork(ready));
+  expect(checks.filter(({ result }) => result !== "ok")).toMatchObject([
+    { subject: "homes", message: expect.stringContaining("Give queue://jobs.fifo a home") },
+  ]);
 });
 
 test("keeps open steps out of the checks that decide doctor's exit code", async () => {

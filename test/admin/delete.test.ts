@@ -5,7 +5,6 @@ import { listDeadLetters } from "../../admin/dead-letters/list.ts";
 import { deleteDestination } from "../../admin/destinations/delete.ts";
 import { deleteDurable } from "../../admin/subscriptions/delete.ts";
 import { sha256 } from "../../aws/crypto/keys.ts";
-import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { storeScheduled } from "../../core/broker/schedule/store.ts";
 import { destinationRows, viewRows } from "../../core/broker/state/rows.ts";
 import { toDestination } from "../../core/destination/destination.ts";
@@ -63,7 +62,7 @@ async function setUp({
     return { Successful: Entries };
   }
   const broker = createFakeBroker(input, "a", respond);
-  Object.assign(broker.record, { features: brokerFeatures, ...record });
+  Object.assign(broker.record, record);
   const key = `queue://${name}`;
   const row = { destination: toDestination(key), owner: "auto", madeAt: 1 } as const;
   const rows = destinationRows(broker.stateStore);
@@ -111,7 +110,6 @@ describe("deleteDestination", () => {
   test.for<[string, Parameters<typeof setUp>[0]]>([
     ["declared", { name: "declared" }],
     ["dead-letter", { name: "ActiveMQ.DLQ" }],
-    ["too old", { record: { features: undefined } }],
     ["link a -> b", { view: { candidates: [{ to: "link", link: "a:a-b" }] } }],
     ["set aside", { record: { setAside: [{ target }] } }],
     ["did not create", { tags: {} }],

@@ -4,7 +4,6 @@ import { createAdmin } from "../../admin/connect.ts";
 import type { MessageHistory } from "../../admin/index.ts";
 import { searchScheduled } from "../../admin/scheduled/search.ts";
 import { toAttributes } from "../../aws/transport/codec.ts";
-import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { readBrokerRecord } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { type SimulatedNetwork, simulate } from "../support/simulator/network.ts";
@@ -34,7 +33,7 @@ async function open(net: SimulatedNetwork) {
       config,
       stateStore,
       cancellations,
-      record: { ...record, features: brokerFeatures },
+      record,
       readClaim: async (key: string) => claims.get(key),
     };
   });

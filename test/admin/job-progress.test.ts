@@ -66,3 +66,30 @@ test("times out if the scan stands still", async () => {
 
   expect(outcome).toBe("TIMEOUT");
 });
+
+/** Starts a promotion whose row the caller cannot write. The standby function writes it later. */
+async function promoteWithWriteError(name: string) {
+  const standby = createFakeBroker(standbyNetwork(), "eu", () => ({}));
+  const write = () => Promise.reject(Object.assign(new Error("no write"), { name }));
+  const stateStore = { ...standby.stateStore, write };
+  const outcome = runJob({ ...standby, stateStore }, request, {}).catch((error) => error);
+  await vi.advanceTimersByTimeAsync(10_000);
+  const job: JobRecord = { request, phase: "done", destinations: [], startedAt: 1, updatedAt: 1 };
+  await jobRows(standby.stateStore).write(request.id, job, undefined);
+  await vi.advanceTimersByTimeAsync(10_000);
+  return outcome;
+}
+
+test("names the grant if the role may not record a promotion, which continues", async () => {
+  expect(await promoteWithWriteError("AccessDeniedException")).toMatchObject({
+    code: "ACCESS_DENIED",
+    message: expect.stringMatching(/continues with the promotion.*grantOperate/),
+  });
+});
+
+test("finishes a promotion whose row it could not write for another reason", async () => {
+  expect(await promoteWithWriteError("ThrottlingException")).toMatchObject({
+    broker: "eu",
+    sent: 0,
+  });
+});

@@ -63,7 +63,7 @@ test("measures only a page, or the likely backlogs, of 2,000 queues on 10 broker
   expect(status.brokers).toMatchObject([{ unreadQueues: 1_995 }]);
 });
 
-test("names a client by its id and host, and an older one by its connection", async () => {
+test("names a client by its id and host, or by its connection if its row has neither", async () => {
   const broker = createFakeBroker({ network: "n", brokers: { a: { region } } }, "a", () => ({}));
   const consumers = [{ id: "c1", destination: "queue://x", priority: 0 }];
   const clients = { new: { host: "web-1", clientID: "billing" }, old: undefined };
@@ -111,7 +111,12 @@ test.for<[string, Partial<LinkRecord>, string]>([
   ["cannot send to b", { openedAt: 1, fifoBreaker: { openedAt: 1 } }, "interrupted"],
 ])("reports that a link with FIFO queues %s", async ([text, breakers, label]) => {
   const declared = { region, queues: ["orders.fifo"] };
-  const input = { network: "n", brokers: { a: declared, b: declared }, links: ["a -> b"] };
+  const input = {
+    network: "n",
+    bestEffortFifoQueues: ["orders.fifo"],
+    brokers: { a: declared, b: declared },
+    links: ["a -> b"],
+  };
   const broker = createFakeBroker(input, "a", () => ({}));
   const link = "a:a-b" as LinkId;
   await linkRows(broker.stateStore).write(

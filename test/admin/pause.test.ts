@@ -3,7 +3,6 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
 import { describePause } from "../../admin/pauses/format.ts";
 import { explainPauses } from "../../admin/pauses/report.ts";
-import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { connectionRows, pauseRows } from "../../core/broker/state/rows.ts";
 import { stubClient } from "../support/stub.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
@@ -49,8 +48,7 @@ function start(file = input) {
   );
   const create = (name: string) => {
     const broker = createFakeBroker(file, name, () => ({}));
-    const record = { ...broker.record, features: [...brokerFeatures] as string[] };
-    return { ...broker, record, getLambda: () => lambda };
+    return { ...broker, getLambda: () => lambda };
   };
   const [us, eu] = [create("us"), create("eu")];
   const queueArn = us.addresses.own.destinationArn({ kind: "queue", name: "orders" });
@@ -106,21 +104,15 @@ test.for([
   expect((await admin.listPauses()).items).toEqual([]);
 });
 
-test("pauses the other brokers if one is too old or unreachable", async () => {
-  const { admin, us, eu } = start();
-  eu.record.features = [];
-  const result = await admin.pauseQueue({ destination });
-  expect(result).toMatchObject({
-    items: [{ broker: "us" }],
-    unreachable: [{ broker: "eu", error: expect.stringContaining("too old") }],
-  });
+test("pauses the other brokers if one is unreachable", async () => {
+  const { us, eu } = start();
   const network = toNetwork([us, eu]);
   const open = (name: string) =>
     name === "eu" ? Promise.reject(new Error("down")) : network.open(name);
-  expect(await createAdmin({ ...network, open }).resumeQueue({ destination })).toMatchObject({
-    items: [{ broker: "us" }],
-    unreachable: [{ broker: "eu" }],
-  });
+  const admin = createAdmin({ ...network, open });
+  const result = { items: [{ broker: "us" }], unreachable: [{ broker: "eu" }] };
+  expect(await admin.pauseQueue({ destination })).toMatchObject(result);
+  expect(await admin.resumeQueue({ destination })).toMatchObject(result);
 });
 
 test("switches only the enabled event sources of the queue's consumers", async () => {
@@ -274,11 +266,11 @@ test.for([
   expect(items[0]?.warnings).toMatchObject([{ kind }]);
 });
 
-test("names an older client", async () => {
+test("names a standalone bridge", async () => {
   const { admin, us } = start();
   for (const [host, followsPauses] of [
-    ["old-host", undefined],
-    ["new-host", true],
+    ["bridge-host", undefined],
+    ["client-host", true],
   ] as const) {
     const consumers = [{ id: "c1", destination, priority: 0 }];
     const record = { connection: host, consumers, client: { host }, followsPauses };
@@ -286,7 +278,7 @@ test("names an older client", async () => {
     await connectionRows(us.stateStore).write(host, { ...record, ...lease } as never, undefined);
   }
   expect((await admin.pauseQueue(request)).items[0]?.warnings).toEqual([
-    { kind: "older-client", message: expect.stringContaining("old-host") },
+    { kind: "bridge", message: expect.stringContaining("bridge-host") },
   ]);
 });
 

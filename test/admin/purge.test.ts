@@ -1,7 +1,6 @@
 import { SQSClient } from "@aws-sdk/client-sqs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
-import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { decodeRecord } from "../../core/standby/record-format.ts";
 import { createFakeBroker, region, type SqsInput, toNetwork } from "./fake-broker.ts";
 
@@ -19,7 +18,6 @@ async function purge({
   hasProducer = false,
   hidden = {},
   down = [] as string[],
-  features = brokerFeatures as readonly string[],
 } = {}) {
   let received = 0;
   const calls = { deleted: 0, purges: 0, journal: 0, ingress: 0 };
@@ -43,7 +41,6 @@ async function purge({
     return { Successful: Entries };
   }
   const broker = createFakeBroker(input, "a", respond);
-  Object.assign(broker.record, { features });
 
   // Receipts use an SQS client of their own.
   const { send } = SQSClient.prototype;
@@ -82,8 +79,8 @@ test.for([
   });
 });
 
-test("purges with a warning if the standby is down and the broker is of 0.3", async () => {
-  expect(await purge({ down: ["journal"], features: [] })).toMatchObject({
+test("purges with a warning if the standby and the ingress queue are down", async () => {
+  expect(await purge({ down: ["journal", "ingress"] })).toMatchObject({
     result: { purged: 25, warning: expect.stringMatching(/standby b.*promotion may deliver/) },
     calls: { deleted: 25, ingress: 0 },
   });

@@ -39,18 +39,24 @@ test("gives the command that redrives recovered dead letters", () => {
 test("prints the gaps that doctor has found on lines of their own", () => {
   const write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  const notCovered = ["queue://refunds: no standby at us."];
-
-  const message = `Protects queue://a. Not covered: ${notCovered[0]} Suggestion: none.`;
+  const [open, exempt] = ["queue://refunds: no standby at us.", "queue://logs: no standby at us."];
+  const finding = {
+    message: "Protects queue://a.",
+    notCovered: [open, exempt],
+    byDesign: [exempt],
+  };
 
   printChecks(
-    [{ kind: "standby", broker: "us", subject: "eu", result: "ok", message, notCovered }],
+    [{ kind: "standby", broker: "us", subject: "eu", result: "warning", ...finding }],
     {},
   );
 
-  const output = write.mock.calls.join("");
-  expect(output).toContain("Protects queue://a. Suggestion: none.");
-  expect(output).toContain(`\nNot covered at us: ${notCovered[0]}\n`);
+  expect(write.mock.calls.join("")).toContain(
+    `
+Not covered at us: ${open}
+Not covered at us, by design: ${exempt}
+`,
+  );
 });
 
 test("prints no progress line for a notice, which waits for nothing", async () => {
@@ -121,7 +127,7 @@ test.for([
 ] as const)("a move from %s after %j says: %s", async ([destination, promotion, text]) => {
   const us = createFakeBroker(input, "us", () => ({}));
   const eu = createFakeBroker(input, "eu", () => ({}));
-  Object.assign(eu.record, { promotions: [promotion], features: ["subscriptionRecovery"] });
+  Object.assign(eu.record, { promotions: [promotion] });
   const durable = { clientID: "b", subscriptionName: "a" };
   const row = { consumer: { destination, durable } };
   await durableRows(us.stateStore).write(getDurableId(durable), row as never, undefined);
@@ -143,7 +149,6 @@ test.for([
   const policies = [{ destination: "queue://>", deadLetterStrategy }];
   printAdvice(
     { from: "us", broker: "eu", total: 1, sent: 0, destinations: [count] },
-    {},
     false,
     policies as never,
   );

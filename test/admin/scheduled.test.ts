@@ -10,7 +10,7 @@ import { aMessage } from "../support/a-message.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
 
 const hour = 3_600_000;
-const current = { features: ["scheduled", "cancellation"], hasScheduled: true } as const;
+const current = { hasScheduled: true } as const;
 
 /** Stores one message per delay. The ids are `m0`, `m1` and so on, and the queues alternate. */
 async function storeRows(broker: AdminBroker, delaysMs: readonly number[]): Promise<void> {
@@ -64,18 +64,6 @@ test.for([
   expect((await admin.status()).brokers).toMatchObject([{ scheduled: left.length }]);
 });
 
-test("a broker of 0.3 still cancels its rows, and is reported for any other id", async () => {
-  const admin = await withRows([hour, 60_000], { ...current, features: ["scheduled"] });
-  expect(await admin.cancelScheduled({ ids: ["m0"] })).toMatchObject({
-    items: [{ id: "m0" }],
-    unreachable: [],
-  });
-  expect(await admin.cancelScheduled({ ids: ["m1"] })).toMatchObject({
-    items: [],
-    unreachable: [{ broker: "us", error: expect.stringContaining("too old") }],
-  });
-});
-
 test("does not confirm a cancellation by destination while messages wait to be stored", async () => {
   const broker = createFakeBroker({ network: "n", brokers: { us: { region } } }, "us", () => ({}));
   const admin = createAdmin(toNetwork([{ ...broker, record: { ...broker.record, ...current } }]));
@@ -103,14 +91,6 @@ test("status counts up to a thousand rows, and reports an overdue one", async ()
   ]);
   await admin.cancelScheduled({ ids: ["m0"] });
   expect(await admin.status()).toMatchObject({ healthy: true });
-});
-
-test("status reports the rows of a broker that was rolled back, before they are due", async () => {
-  const { brokers, problems } = await (await withRows([hour], { features: undefined })).status();
-  expect(brokers).toMatchObject([{ scheduled: 1 }]);
-  expect(problems).toMatchObject([
-    { severity: "error", message: expect.stringContaining("too old to deliver") },
-  ]);
 });
 
 /** Applications cancel most of their reminders, and such rows stay until they are due. */

@@ -242,30 +242,22 @@ describe("a finished job", () => {
     expect(readWarnings()).toBe(`warning: ${why}\n`);
   });
 
-  test.for([
-    [{ since: 1 }, false, "--since leaves out 2 messages"],
-    [{ since: 1 }, true, "the policies at eu do not cover 2 messages"],
-    [{}, false, "the policies at eu do not cover 2 messages"],
-  ] as const)(
-    "says why it skipped copies, with %j and receipts %s",
-    async ([flags, hasReceipts, text]) => {
-      const result = await promote({ destinations: [{ ...count, skipped: 2, hasReceipts }] });
-      const readWarnings = captureWarnings();
-      printAdvice(result, flags, true);
-      expect(readWarnings()).toContain(text);
-    },
-  );
+  test.for([false, true])("says why it skipped copies, with receipts %s", async (hasReceipts) => {
+    const result = await promote({ destinations: [{ ...count, skipped: 2, hasReceipts }] });
+    const readWarnings = captureWarnings();
+    printAdvice(result, true);
+    expect(readWarnings()).toContain("the policies at eu do not cover 2 messages");
+  });
 
   test.for([
     [{ skipped: 2, beforeSince: 2 }, `probably unconsumed: 2 of ${orders}`],
     [{ skipped: 2, beforeSince: 2, hasReceipts: false }, `older messages: 2 of ${orders}`],
-    [{ oldestAt: 1 }, "broker eu is too old to apply --since to every queue"],
   ] as const)("reports the effect of `since` on %j", async ([fields, text]) => {
     const { admin } = setUp({ outcome: { why, destinations: [{ ...count, ...fields }] } });
     const since = Date.now();
     const result = await admin.promote({ from: "us", to: "eu", since });
     const readWarnings = captureWarnings();
-    printAdvice(result, { since }, true);
+    printAdvice(result, true);
     expect(readWarnings()).toBe("");
     expect(result.warning?.split("\n")).toEqual([why, expect.stringContaining(text)]);
   });
@@ -399,7 +391,11 @@ describe("a planned promotion", () => {
 });
 
 describe.for(["ending", "reversing"])("%s a planned promotion", (action) => {
-  const withFifo = { ...oneWay, defaults: { queues: ["steps.fifo"] } };
+  const withFifo = {
+    ...oneWay,
+    defaults: { queues: ["steps.fifo"] },
+    bestEffortFifoQueues: ["steps.fifo"],
+  };
 
   /** Runs the command until its first wait, and returns whether it has sent its decision. */
   async function decidesAtOnce(input: NetworkInput, ageMs: number): Promise<boolean> {
@@ -495,6 +491,7 @@ describe("endPromotion", () => {
       ...oneWay,
       brokers: { ...oneWay.brokers, us },
       defaults: { queues: ["steps.fifo"] },
+      bestEffortFifoQueues: ["steps.fifo"],
     };
 
     test("waits until the old primary has routed it, even after the longest back-off", async () => {
@@ -607,11 +604,10 @@ describe.each(["topic://prices", "topic://>"])("a subscription to %s at both bro
     const stored = { consumer, takenBy: connectionId("gone"), madeAt: 1 };
     const view = { destination: toDestination(prices), candidates: [] };
     const id = `own|${getSubscriptionQueue(consumer)}`;
-    for (const [{ stateStore, record }, row] of [
+    for (const [{ stateStore }, row] of [
       [brokers.us, {}],
       [brokers.eu, rowAtEu],
     ] as const) {
-      Object.assign(record, { features: ["subscriptionRecovery"] });
       await durableRows(stateStore).write("app.audit", stored, undefined);
       await viewRows(stateStore).write(prices, view as never, undefined);
       await subscriptionRows(stateStore, prices).write(id, row as never, undefined);
@@ -797,7 +793,8 @@ describe("status", () => {
     expect(gaps).toHaveLength(3);
     expect(describeCoverageGaps(file)).toEqual(gaps.map((gap) => `Not covered at us: ${gap}`));
     expect(await checkProtection(us, brokerId("eu"), [])).toMatchObject({
-      message: `Protects queue://orders (async). Not covered: ${gaps.join(" ")}`,
+      result: "warning",
+      message: "Protects queue://orders (async), with gaps.",
       notCovered: gaps,
     });
 

@@ -58,7 +58,6 @@ test("reads what the functions of one local network have counted", async () => {
       {
         broker: brokerId("eu"),
         metricOwner: { network: "n" },
-        hasLegacyMetrics: true,
         setup: { region, endpoints: { cloudwatch } },
       },
       service,
@@ -148,16 +147,6 @@ test("splits more than 500 metrics over several calls", async () => {
   expect(items[0]?.links.map(({ rates }) => rates[0])).toEqual(new Array(80).fill(12));
 });
 
-test("reads a broker of version 0.2 without the network dimension, and says so", async () => {
-  const { endpoint, requests } = await serveCloudWatch((request) => answer(request, "Complete"));
-  const broker = createBroker(deployed, "us", endpoint);
-  const { features: _, ...record } = broker.record;
-  const { items } = await listTraffic(toNetwork([{ ...broker, record }]));
-  const dimensions = requests[0]?.MetricDataQueries[0]?.MetricStat.Metric.Dimensions;
-  expect(dimensions?.map(({ Name }) => Name)).toEqual(["service", "broker", "link"]);
-  expect(items).toMatchObject([{ mayIncludeOtherNetworks: true }]);
-});
-
 test.for<[string, (request: Request) => object]>([
   ["lack cloudwatch:GetMetricData", () => ({ __type: "AccessDeniedException", message: "no" })],
   ["(Forbidden)", (request) => answer(request, "Forbidden")],
@@ -190,7 +179,6 @@ function createBroker(input: NetworkInput, name: string, cloudwatch: string): Ad
   const broker = createFakeBroker(input, name, () => ({}));
   return {
     ...broker,
-    record: { ...broker.record, features: [] },
     setup: { ...broker.setup, endpoints: { cloudwatch } },
   };
 }

@@ -436,8 +436,11 @@ describe("why on a running network", () => {
     if (destination === queue) expect(await sendAndListLogged(net)).toEqual(["selector"]);
   });
 
+  const withoutReturn = { defaults: { policy: { replayWhenNoConsumers: false } } };
+
   it("explains a backlog that may not return", async () => {
-    const net = await simulate(networkOf(pair, {}, { connectors: { "a b": staticInclude } }));
+    const input = networkOf(pair, {}, { connectors: { "a b": staticInclude } });
+    const net = await simulate({ ...input, ...withoutReturn });
     await sendAndListLogged(net);
     await consume(net, "a", queue);
     expect(net.depth("b", queue)).toBe(1);
@@ -473,7 +476,7 @@ describe("why on a running network", () => {
   });
 
   it("does not call a backlog stuck before the broker has tried to move it", async () => {
-    const net = await simulate(networkOf(pair));
+    const net = await simulate({ ...networkOf(pair), ...withoutReturn });
     await consume(net, "a", queue);
     vi.spyOn(net, "depth").mockReturnValue(1);
     const explanation = await ask(net, { from: "b" });

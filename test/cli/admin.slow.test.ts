@@ -24,6 +24,7 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["poison.b.fifo"],
   deployment: { operatorsRoleArn, operatorQueues: ["arn:aws:sqs:us-east-1:000000000000:failed*"] },
   brokers: {
     us: {

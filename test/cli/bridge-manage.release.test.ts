@@ -18,6 +18,7 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["steps.fifo"],
   deployment: { operatorsRoleArn },
   brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
   links: ["us <-> eu"],

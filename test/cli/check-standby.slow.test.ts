@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createDirectory, runCli } from "./run-cli.ts";
 
-test("check warns of an overridden standby, and still passes with --strict", async () => {
+test("check refuses an overridden standby", async () => {
   const network = {
     network: "orders",
     defaults: { queues: ["jobs"], destinationPolicies: [{ destination: "jobs", standby: "eu" }] },
@@ -12,13 +12,13 @@ test("check warns of an overridden standby, and still passes with --strict", asy
     links: ["us <-> eu"],
   };
   const cwd = createDirectory({ "network.jsonc": network });
-  expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/^warning \(standby-overridden\): .* loses its standby/),
+  expect(await runCli(["check"], { cwd })).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/destinationPolicies.*"standby": false/),
   });
 });
 
-test("check says that nothing is protected, and still passes with --strict", async () => {
+test("check refuses a standby that protects nothing", async () => {
   const destinationPolicies = ["queue://>", "topic://>"].map((destination) => ({
     destination,
     standby: false,
@@ -30,9 +30,8 @@ test("check says that nothing is protected, and still passes with --strict", asy
     links: [{ link: "us <-> eu", standby: "sync" }],
   };
   const cwd = createDirectory({ "network.jsonc": network });
-  expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-    code: 0,
-    stdout: expect.not.stringContaining("Protected"),
-    stderr: expect.stringMatching(/^warning \(standby-unused\): nothing is protected/),
+  expect(await runCli(["check"], { cwd })).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/links.*protects nothing/),
   });
 });

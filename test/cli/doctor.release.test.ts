@@ -11,6 +11,7 @@ vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
 
 const configuration: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["jobs.fifo"],
   brokers: {
     us: {
       region: "us-east-1",

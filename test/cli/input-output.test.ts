@@ -133,6 +133,7 @@ function createMessage(text: string): SpanMqMessage {
     correlationId: text,
     text,
     bytes: Buffer.from(text),
+    json: () => JSON.parse(text),
     properties: { [text]: text },
     brokerPath: ["us"],
     deliveryCount: 1,

@@ -5,7 +5,11 @@ import { createDirectory, type RunningCli, runCli, startCli } from "./run-cli.ts
 
 const queues = ["uploads", "jobs.fifo"].map((name) => ({ name, entry: true }));
 const cwd = createDirectory({
-  "network.jsonc": { network: "media-dev", brokers: { us: { region: "us-east-1", queues } } },
+  "network.jsonc": {
+    network: "media-dev",
+    bestEffortFifoQueues: ["jobs.fifo"],
+    brokers: { us: { region: "us-east-1", queues } },
+  },
   "print.mjs": `export const handler = ({ Records }) => {
     const { LABEL = "none", SECOND = "none" } = process.env;
     console.log(\`handled \${Records.length} of \${Records[0].body} with \${LABEL} and \${SECOND}\`);

@@ -26,6 +26,7 @@ const bridge = {
 const cwd = createDirectory({
   "network.jsonc": {
     network: "shop",
+    bestEffortFifoQueues: ["ordered.fifo"],
     brokers: {
       us: {
         region: "us-east-1",

@@ -119,28 +119,12 @@ describe("check", () => {
     });
   });
 
-  test("suggests a home for a shared FIFO queue, and still passes with --strict", async () => {
-    const queues = ["orders.fifo", "bills.fifo", "plain"];
-    const destinationPolicies = [{ destination: "bills.fifo", home: "us" }];
-    const brokers = {
-      us: { region: "us-east-1", queues: [...queues, "local.fifo"], destinationPolicies },
-      eu: { region: "eu-west-1", queues, destinationPolicies },
-    };
-    const file = { ...network, brokers, links: ["us <-> eu"] };
-    const cwd = createDirectory({ "network.jsonc": file });
-    const message = expect.stringContaining('"queue://orders.fifo", "home": "us"');
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 0,
-      stderr: message,
-    });
-    const { stdout } = await runCli(["check", "--strict", "--json"], { cwd });
-    expect(JSON.parse(stdout)).toMatchObject({
-      ok: true,
-      warnings: [],
-      suggestions: [
-        { id: "fifo-home", message },
-        { id: "edition", message: expect.stringContaining("deployment.stableMessageIds: true") },
-      ],
+  test("refuses a FIFO queue without a home, and says how to give it one", async () => {
+    const defaults = { queues: ["orders.fifo"] };
+    const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
+    expect(await runCli(["check"], { cwd })).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('"queue://orders.fifo", "home": "us"'),
     });
   });
 
@@ -153,27 +137,17 @@ describe("check", () => {
     expect(JSON.parse(stdout)).toMatchObject({ ok: true, suggestions: [{ id: "replay-audit" }] });
   });
 
-  test("names a bucket whose owner the edition checks, and still passes with --strict", async () => {
-    const queues = [{ name: "uploads", entry: true, entrySources: ["arn:aws:s3:::partner"] }];
-    const file = { ...network, edition: 2026, brokers: { us: { region: "us-east-1", queues } } };
-    const cwd = createDirectory({ "network.jsonc": file });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 0,
-      stderr: expect.stringMatching(/^suggestion \(bucket-owner\): .*arn:aws:s3:::partner/),
-    });
-  });
-
-  test("suggests a subscription's intended topic, and still passes with --strict", async () => {
+  test("warns of a subscription's mistyped topic", async () => {
     const consumers = [{ destination: "topic://price", clientID: "app", subscriptionName: "all" }];
     const us = { region: "us-east-1", topics: ["prices"], consumers };
     const cwd = createDirectory({ "network.jsonc": { ...network, brokers: { us } } });
     expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 0,
-      stderr: expect.stringMatching(/^suggestion \(mistyped-name\): .*did you mean "prices"/),
+      code: 1,
+      stderr: expect.stringMatching(/^warning \(mistyped-name\): .*did you mean "prices"/),
     });
   });
 
-  test("suggests the keys that a narrower policy loses, and still passes with --strict", async () => {
+  test("warns of the keys that a narrower policy loses", async () => {
     const destinationPolicies = [
       { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: 5 } },
       { destination: "queue://orders.new", direct: true },
@@ -181,20 +155,29 @@ describe("check", () => {
     const us = { region: "us-east-1", queues: ["orders.new"], destinationPolicies };
     const cwd = createDirectory({ "network.jsonc": { ...network, brokers: { us } } });
     expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 0,
-      stderr: expect.stringMatching(/^suggestion \(policy-keys\): .* loses its redeliveryPolicy/),
+      code: 1,
+      stderr: expect.stringMatching(/^warning \(policy-keys\): .* loses its redeliveryPolicy/),
     });
   });
 
-  test("shows how it read a file that is not UTF-8, and still passes with --strict", async () => {
+  test("warns of a redelivery policy that loses the back-off", async () => {
+    const defaults = { policy: { redeliveryPolicy: { maximumRedeliveries: 5 } } };
+    const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
+    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^warning \(back-off\): /),
+    });
+  });
+
+  test("warns of a file that is not UTF-8, and shows how it read it", async () => {
     // "Łódź" in Windows-1250.
     const consumers = [{ destination: "topic://a", selector: "city = '\xa3\xf3d\x9f'" }];
     const file = { ...network, brokers: { us: { region: "us-east-1", consumers } } };
     const cwd = createDirectory({});
     writeFileSync(join(cwd, "network.jsonc"), JSON.stringify(file), "latin1");
     expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 0,
-      stderr: expect.stringMatching(/^suggestion \(encoding\): .* "£ódŸ"/),
+      code: 1,
+      stderr: expect.stringMatching(/^warning \(encoding\): .* "£ódŸ"/),
     });
   });
 
@@ -219,7 +202,8 @@ describe("check", () => {
 
   test("says which queues are direct, and still passes with --strict", async () => {
     const defaults = { queues: ["a", "b.fifo"], policy: { direct: "auto" } };
-    const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
+    const file = { ...network, defaults, bestEffortFifoQueues: ["b.fifo"] };
+    const cwd = createDirectory({ "network.jsonc": file });
     const direct = [
       "Direct from us, eu, to consumers at most one link away: queue://a.",
       "Not direct from us, eu: queue://b.fifo, because a change of route would break a FIFO queue's order.",

@@ -3,12 +3,12 @@ import { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createAdmin } from "../../admin/connect.ts";
 import { addPauseCommands } from "../../cli/admin/pause.ts";
-import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
 import { stubClient } from "../support/stub.ts";
 
 const input = {
   network: "n",
+  bestEffortFifoQueues: ["steps.fifo"],
   defaults: {
     queues: ["jobs", "steps.fifo", "homed.fifo"],
     destinationPolicies: [{ destination: "queue://homed.fifo", home: "us" }],
@@ -32,8 +32,7 @@ function start(functions: string[] = []) {
       for (const mapping of mappings) if (mapping.UUID === UUID) mapping.State = "Disabled";
       return { EventSourceMappings: mappings };
     });
-    const record = { ...broker.record, features: [...brokerFeatures] };
-    return { ...broker, record, getLambda: () => lambda };
+    return { ...broker, getLambda: () => lambda };
   });
   const stdout = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);

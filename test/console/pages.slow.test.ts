@@ -396,7 +396,14 @@ test("opens a destination where its messages are scheduled, and cancels one", as
 
 test("shows the stack and causes of a dead letter's error as text", async () => {
   const stack = "    at pay (pay.js:1:1)\nCaused by: Error: <b>refused</b>";
-  const letter = { broker: "us", queue: "system", id: "m", reason: "unrecoverable", sentAt: 1e12 };
+  const letter = {
+    broker: "us",
+    queue: "system",
+    id: "m",
+    sqsId: "s",
+    reason: "unrecoverable",
+    sentAt: 1e12,
+  };
   const listDeadLetters = async () => [
     { ...letter, explanation: "fetch failed", stack, body: "order", attributes: {} },
   ];
@@ -412,7 +419,14 @@ test("shows the stack and causes of a dead letter's error as text", async () => 
 
 test("shows the start of a large dead letter as text, and saves its body", async () => {
   const largeBody = { address: "s3://bucket/key", bytes: 2_000_000, startText: "<img src=/x>" };
-  const letter = { broker: "us", queue: "system", id: "m", reason: "expired", sentAt: 1e12 };
+  const letter = {
+    broker: "us",
+    queue: "system",
+    id: "m",
+    sqsId: "s",
+    reason: "expired",
+    sentAt: 1e12,
+  };
   const listDeadLetters = async () => [{ ...letter, largeBody, body: "pointer", attributes: {} }];
   const readLargeBody = async () => Uint8Array.of(0, 255, 10);
   const url = await serve({ ...admin, listDeadLetters, readLargeBody }, { readOnly: true });

@@ -19,10 +19,10 @@ async function measureSplit(network: NetworkInput, remoteConsumers: number): Pro
 }
 
 describe("an imported network", () => {
-  test("has the edition, and lists none of its keys", () => {
-    const { network } = importXml("<broker/>");
-    expect(Object.keys(network)).toEqual(["network", "edition", "brokers"]);
-    expect(network.edition).toBe(2026);
+  test("leaves the defaults to SpanMQ, and reports those that differ from ActiveMQ's", () => {
+    const { network, warnings } = importXml("<broker/>");
+    expect(Object.keys(network)).toEqual(["network", "brokers"]);
+    expect(warnings.join()).toMatch(/NON_PERSISTENT.*becomes a dead letter.*replayWhenNoConsumers/);
   });
 
   test("keeps a FIFO queue without a home, and asks for a choice", () => {
@@ -30,7 +30,7 @@ describe("an imported network", () => {
       '<broker><destinations><queue physicalName="orders.fifo"/></destinations></broker>',
     );
     expect(network.brokers.a?.queues).toEqual([expect.stringContaining("orders.fifo")]);
-    expect(network.requireFifoHomes).toBe(false);
+    expect(network.bestEffortFifoQueues).toEqual(["orders.fifo"]);
     expect(warnings).toContainEqual(expect.stringContaining("queue://orders.fifo has no home"));
   });
 
@@ -167,7 +167,7 @@ test("combines redelivery policies with the closest policy entries", () => {
     </redeliveryPolicyMap></redeliveryPlugin></plugins>
   </broker>`);
   const deadLetterStrategy = { sharedDeadLetterStrategy: { deadLetterQueue: "queue://failed" } };
-  const redeliveryPolicy = { maximumRedeliveries: 2 };
+  const redeliveryPolicy = { maximumRedeliveries: 2, useExponentialBackOff: false };
   expect(network.brokers.a?.destinationPolicies).toEqual([
     { destination: "queue://orders.>", deadLetterStrategy, redeliveryPolicy },
     { destination: "queue://>", redeliveryPolicy },
@@ -175,7 +175,7 @@ test("combines redelivery policies with the closest policy entries", () => {
     {
       destination: "queue://orders.new",
       deadLetterStrategy,
-      redeliveryPolicy: { backOffMultiplier: 1.5 },
+      redeliveryPolicy: { backOffMultiplier: 1.5, useExponentialBackOff: false },
     },
   ]);
 });

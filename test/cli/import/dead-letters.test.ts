@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
+import { toDestination } from "../../../core/destination/destination.ts";
+import { resolvePolicy } from "../../../core/policy/policy.ts";
+import { readNetwork } from "../../../infra/network/read-network.ts";
 import { importXml, listEntries } from "./support.ts";
 
-const clientDefaults = { redeliveryPolicy: { maximumRedeliveries: 6 } };
+const clientDefaults = {
+  redeliveryPolicy: { maximumRedeliveries: 6, useExponentialBackOff: false },
+};
 const discarding = { deadLetterStrategy: { discarding: {} } };
 const individual = { deadLetterStrategy: { individualDeadLetterStrategy: {} } };
 const ordersPolicy = `<destinationPolicy><policyEntry queue="orders.>">
@@ -32,7 +37,7 @@ test("uses the client's defaults only outside the redelivery plugin's filters", 
     <redeliveryPolicy queue=">" maximumRedeliveries="2"/>
   </redeliveryPlugin></plugins>`);
   expect(policies).toEqual({
-    "queue://>": { redeliveryPolicy: { maximumRedeliveries: 2 } },
+    "queue://>": { redeliveryPolicy: { maximumRedeliveries: 2, useExponentialBackOff: false } },
     "topic://>": clientDefaults,
   });
 });
@@ -89,4 +94,40 @@ test.for(['dropAll="false"', 'dropAll="%%DROP%%"'])("%s discards nothing", (attr
     `<plugins><discardingDLQBrokerPlugin ${attributes}/></plugins>`,
   );
   expect(JSON.stringify(policies)).not.toContain("discarding");
+});
+
+function resolveImported(content: string) {
+  const result = importXml(`<broker><destinationPolicy>
+    <policyEntry queue="orders">${content}</policyEntry>
+  </destinationPolicy></broker>`);
+  const { destinationPolicies = [] } = readNetwork(result.network).brokers[0] ?? {};
+  const policy = resolvePolicy(destinationPolicies, toDestination("orders"));
+  return { policy, entries: listEntries(result) };
+}
+
+test.for([
+  ["<sharedDeadLetterStrategy/>", true, "changed"],
+  ['<individualDeadLetterStrategy queuePrefix="DLQ."/>', true, "changed"],
+  ['<sharedDeadLetterStrategy processNonPersistent="true"/>', true, "carried"],
+  ['<sharedDeadLetterStrategy processNonPersistent="false"/>', false, "carried"],
+] as const)("%s keeps NON_PERSISTENT messages: %s", ([strategy, processNonPersistent, status]) => {
+  const { policy, entries } = resolveImported(
+    `<deadLetterStrategy>${strategy}</deadLetterStrategy>`,
+  );
+  expect(policy.deadLetterStrategy).toMatchObject({ processNonPersistent });
+  expect(entries).toMatch(new RegExp(`${status} \\w+DeadLetterStrategy:`));
+});
+
+test.for([
+  ["", true],
+  ['<conditionalNetworkBridgeFilterFactory replayDelay="1000"/>', true],
+  ['<conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="false"/>', false],
+] as const)("a policy with %j returns stuck messages: %s", ([filter, replayWhenNoConsumers]) => {
+  const { policy } = resolveImported(
+    `<networkBridgeFilterFactory>${filter}</networkBridgeFilterFactory>`,
+  );
+  expect(policy).toMatchObject({
+    replayWhenNoConsumers,
+    deadLetterStrategy: { processNonPersistent: true },
+  });
 });
