@@ -10,6 +10,7 @@ import { regions } from "./network.ts";
 const promiseMs = 90_000;
 const describeNetwork = (extraQueues: string[] = []) =>
   prepareNetwork({
+    bestEffortFifoQueues: ["steps.fifo"],
     defaults: {
       queues: ["orders.new", "orders.old", "jobs", "steps.fifo", "homed.fifo", ...extraQueues],
       policy: { redeliveryPolicy: { maximumRedeliveries: 0 } },

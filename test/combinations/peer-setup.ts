@@ -14,6 +14,7 @@ export const virtualQueue = "queue://Consumer.a.VirtualTopic.x";
 export const ignore = () => {};
 
 export const network = {
+  bestEffortFifoQueues: ["steps.fifo"],
   defaults: {
     queues: [
       "orders",

@@ -12,6 +12,7 @@ import type { Broker } from "./plan.ts";
 
 const copies = "Consumer.a.VirtualTopic.news";
 const prepared = prepareNetwork({
+  bestEffortFifoQueues: ["jobs.fifo"],
   defaults: {
     queues: ["jobs", "grouped", "limited", "jobs.fifo", "homed.fifo", copies],
     topics: ["news", "VirtualTopic.news"],

@@ -11,6 +11,7 @@ const scenario: Scenario = {
   seed: 1,
   network: {
     network: "test",
+    defaults: { policy: { replayWhenNoConsumers: false } },
     brokers: {
       a: {
         region: "eu-west-1",
