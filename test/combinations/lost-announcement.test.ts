@@ -20,7 +20,7 @@ async function startBroker({ hasFailover = false } = {}) {
   const announcements = { sent: 0, toLose: 0 };
   // SQS accepts a lost announcement. Control does not see it, as after a crashed invocation.
   aws.interfere(({ operation, input }) => {
-    const isAnnouncement = JSON.stringify(input).includes("readsBase64");
+    const isAnnouncement = /"event\W+connection\W/.test(JSON.stringify(input));
     if (!operation.startsWith("SendMessage") || !isAnnouncement) return undefined;
     if (!JSON.stringify(input).includes(client.id)) return undefined;
     announcements.sent += 1;

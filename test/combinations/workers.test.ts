@@ -11,7 +11,7 @@ import { brokers, regions } from "./network.ts";
 import type { Broker } from "./plan.ts";
 
 const copies = "Consumer.a.VirtualTopic.news";
-const prepared = prepareNetwork({
+const input = {
   bestEffortFifoQueues: ["jobs.fifo"],
   defaults: {
     queues: ["jobs", "grouped", "limited", "jobs.fifo", "homed.fifo", copies],
@@ -31,7 +31,8 @@ const prepared = prepareNetwork({
     eu: { region: regions.eu, largeMessages: true },
   },
   links: ["us <-> eu"],
-});
+};
+const prepared = prepareNetwork(input);
 const longJobMs = 60_000;
 
 async function start(queue: string, stacks = prepared.stacks) {
@@ -153,8 +154,22 @@ describe("a paused consumer", () => {
     },
   );
 
-  test("is not overtaken while its FIFO backlog waits", async () => {
+  test("passes its FIFO backlog on in order, after its running job", async () => {
     const { consume, send } = await start("jobs.fifo");
+    const paused = await consume("eu");
+    await send(["long", "a"]);
+    await paused.pause();
+    const other = await consume("us");
+    await send(["b"]);
+    expect(other.texts).toEqual([]);
+    await sleep(2 * longJobMs);
+    expect([paused.texts, other.texts]).toEqual([["long"], ["a", "b"]]);
+  });
+
+  test("is not overtaken while its FIFO backlog may not return", async () => {
+    const defaults = { ...input.defaults, policy: { replayWhenNoConsumers: false } };
+    const { stacks } = prepareNetwork({ ...input, defaults });
+    const { consume, send } = await start("jobs.fifo", stacks);
     const paused = await consume("eu");
     await send(["long", "a"]);
     await paused.pause();

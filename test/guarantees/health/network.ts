@@ -119,7 +119,6 @@ export async function startHealthNetwork() {
       counter: Date.now(),
       consumers,
       closed: false,
-      readsBase64: true,
     };
     const body = JSON.stringify({ event: "connection", state });
     queues.send(eu.queueArn(eu.controlQueue), { body, attributes: {} });
