@@ -1,9 +1,18 @@
 import type { ControlPorts } from "../../core/broker/control-ports.ts";
+import {
+  approveGrant,
+  getConnectionSubject,
+  getRemovalSubject,
+} from "../../core/broker/trust/consumer-approvals.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { toDestination } from "../../core/destination/destination.ts";
+import { getDurableId } from "../../core/destination/durable-queue.ts";
 import { brokerId } from "../../core/ids.ts";
 import type { OutgoingEvent } from "../../core/model/event-senders.ts";
+import type { ControlEvent } from "../../core/model/events.ts";
 import type { StateStore } from "../../core/model/state-store.ts";
+import { listRequiredGrants } from "../../core/presence/grants.ts";
+import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import { createDispatchHarness } from "./dispatch-harness.ts";
 import { sha256 } from "./hash.ts";
 import { createMemoryPorts } from "./memory/ports.ts";
@@ -55,6 +64,31 @@ export async function createControlHarness(overrides: Partial<BrokerConfig> = {}
     clock,
     config,
   };
+}
+
+/**
+ * Writes the approvals that a client with every grant writes before it sends a connection's report,
+ * and returns the report with their token. Other events stay as they are.
+ */
+export async function withApprovals(
+  stateStore: StateStore,
+  event: ControlEvent,
+  now: number,
+): Promise<ControlEvent> {
+  if (event.event !== "connection") return event;
+  const { connection, consumers } = event.state;
+  const approve = async (consumer: ConsumerSpec, subject: string): Promise<void> => {
+    for (const grant of listRequiredGrants(consumer))
+      await approveGrant({ stateStore, hash: sha256 }, grant, subject, now);
+  };
+  for (const consumer of consumers) {
+    await approve(consumer, getConnectionSubject(connection));
+    // The consumer may redefine a subscription, which removes the stored one.
+    const id = consumer.durable && getDurableId(consumer.durable);
+    const stored = id && (await stateStore.read("durable", "", id));
+    if (stored) await approve(stored.value.consumer, getRemovalSubject(stored.value));
+  }
+  return { ...event, state: { ...event.state, approvalToken: connection } };
 }
 
 /** Stores the row that a deployment writes for a declared destination. */

@@ -6,13 +6,13 @@ import { type ConfigFault, invalidValue } from "./fault.ts";
  * Refuses a policy that discards failed messages at a limit that the file does not state.
  *
  * Up to 0.12, a file without `edition` retried such a message for ever. The default limit would
- * start to delete the messages of that deployed network.
+ * start to delete the messages of that deployed network. A dead-letter queue has no limit.
  */
 export function validateDiscarding(input: NetworkInput, policies: PolicyEntries): ConfigFault[] {
   if (input.edition !== undefined || input.defaults?.policy?.redeliveryPolicy) return [];
   return [...policies.values()]
     .flat()
-    .filter(({ isOverridden }) => !isOverridden)
+    .filter(({ isOverridden, holdsExemptDeadLetters }) => !isOverridden && !holdsExemptDeadLetters)
     .filter((entry) => discards(entry) && !entry.writtenKeys.includes("redeliveryPolicy"))
     .map(({ path, policy, writtenKeys }) => {
       const owner = writtenKeys.includes("deadLetterStrategy") ? path : ["defaults", "policy"];

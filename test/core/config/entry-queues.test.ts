@@ -11,7 +11,10 @@ function configure(settings: object) {
     us: { region: "us-east-1", ...settings },
     eu: { region: "eu-west-1", networkConnectors: [{ name: "main", to: "us" }] },
   };
-  const network = parseNetworkOrThrow({ network: "shop", brokers }, "123456789012");
+  const network = parseNetworkOrThrow(
+    { network: "shop", brokers, bestEffortFifoQueues: [">"] },
+    "123456789012",
+  );
   return getBrokerConfig(network, brokerId("us"));
 }
 

@@ -295,7 +295,7 @@ describe("an offline durable subscription", () => {
     const { net, removal } = await setUp();
     expect(await send(net, producer, removal)).toEqual(refused);
     expect(await send(net, producer, { ...removal, event: "detach" })).toEqual(refused);
-    await (await subscribeDurable(net, "a", "topic://other")).close();
+    await (await net.startConsumer("a", "topic://other", { durable, mayRedefine: false })).close();
     await net.run();
     expect((await subscribeDurable(net, "a", "topic://prices")).bodies()).toEqual(["kept"]);
   });
@@ -316,7 +316,7 @@ describe("an offline durable subscription", () => {
   test("is redefined with a consumer's approval", async () => {
     const { net, read } = await setUp();
     await approveRemoval(net);
-    await subscribeDurable(net, "a", "topic://other");
+    await net.startConsumer("a", "topic://other", { durable, mayRedefine: false });
     expect((await read())?.consumer.destination).toBe("topic://other");
   });
 });
@@ -325,7 +325,11 @@ describe("a shared subscription", () => {
   const key = { clientID: "", subscriptionName: "workers" };
 
   async function joinAndLeave(net: SimulatedNetwork, topic: string, durable: DurableKey) {
-    const member = await net.startConsumer("a", topic, { durable, shared: true });
+    const member = await net.startConsumer("a", topic, {
+      durable,
+      shared: true,
+      mayRedefine: false,
+    });
     const [row] = await durableRows(net.broker("a").stateStore).list();
     await member.close();
     await net.run();

@@ -29,7 +29,11 @@ import { applyOwnershipPolicy } from "../../../core/ownership/consumers.ts";
 import type { JournalSender } from "../../../core/ports/journal.ts";
 import type { BacklogRecord } from "../../../core/ports/queues.ts";
 import { buildClientPresence } from "../../../core/presence/consumers.ts";
-import { getSubscriptionQueue, isDurable } from "../../../core/presence/durable.ts";
+import {
+  type DurableSubscription,
+  getSubscriptionQueue,
+  isDurable,
+} from "../../../core/presence/durable.ts";
 import { listRequiredGrants } from "../../../core/presence/grants.ts";
 import { type ConsumerSpec, matchesSubscriber } from "../../../core/presence/presence.ts";
 import { encodeExpiryReport, isExpired } from "../../../core/routing/expiry.ts";
@@ -44,6 +48,8 @@ import { type Disturbance, noDisturbance } from "./disturbance.ts";
 export type ConsumerOptions = Partial<Omit<ConsumerSpec, "destination">> & {
   /** False imitates a bridge's durable subscriber, for the whole connection. */
   readonly sendsReceipts?: false;
+  /** False imitates a role that may not consume the topic of the subscription that it redefines. */
+  readonly mayRedefine?: false;
 };
 
 /**
@@ -175,17 +181,33 @@ export function createSimulatedClient(
     ]);
   };
 
-  const addConsumer = (
-    { sendsReceipts: isCurrent, ...options }: ConsumerOptions & Pick<ConsumerSpec, "destination">,
+  const approveRemoval = async (subscription: DurableSubscription): Promise<void> => {
+    const ports = { stateStore: broker.stateStore, hash: sha256 };
+    for (const grant of listRequiredGrants(subscription.consumer))
+      await approveGrant(ports, grant, getRemovalSubject(subscription), cloud.now());
+  };
+
+  /** Another definition deletes the stored subscription, which needs an approval. */
+  const approveRedefinition = async (consumer: ConsumerSpec): Promise<void> => {
+    if (!isDurable(consumer) || consumer.durable.transient) return;
+    const stored = await broker.stateStore.read("durable", "", getDurableId(consumer.durable));
+    if (stored && getSubscriptionQueue(stored.value.consumer) !== getSubscriptionQueue(consumer))
+      await approveRemoval(stored.value);
+  };
+
+  const addConsumer = async (
+    spec: ConsumerOptions & Pick<ConsumerSpec, "destination">,
     behaviour: ConsumerBehaviour,
-  ): string => {
-    if (isCurrent === false) sendsReceipts = false;
+  ): Promise<string> => {
+    const { sendsReceipts: hasReceipts = true, mayRedefine = true, ...options } = spec;
+    if (!hasReceipts) sendsReceipts = false;
     const consumer = applyOwnershipPolicy(
       { id: `c${consumers.length + 1}`, priority: 0, ...options },
       broker.config.destinationPolicies,
     );
     behaviours.set(consumer.id, behaviour);
     consumers = [...consumers, consumer];
+    if (mayRedefine) await approveRedefinition(consumer);
     return consumer.id;
   };
 
@@ -283,7 +305,7 @@ export function createSimulatedClient(
       options: ConsumerOptions = {},
       behaviour: ConsumerBehaviour = autoAcknowledge,
     ): Promise<string> => {
-      const id = addConsumer({ destination, ...options }, behaviour);
+      const id = await addConsumer({ destination, ...options }, behaviour);
       await announce();
       return id;
     },
@@ -298,7 +320,7 @@ export function createSimulatedClient(
     consumeAll: async (
       specs: readonly (ConsumerOptions & Pick<ConsumerSpec, "destination">)[],
     ): Promise<void> => {
-      for (const spec of specs) addConsumer(spec, autoAcknowledge);
+      for (const spec of specs) await addConsumer(spec, autoAcknowledge);
       await announce();
     },
     /** Browses a queue, or each queue of a composite destination. */
@@ -322,15 +344,10 @@ export function createSimulatedClient(
     ): Promise<void> => {
       const stored = await broker.stateStore.read("durable", "", getDurableId(durable));
       const madeAt = stored?.value.madeAt ?? 0;
-      const request = { event, durable, madeAt };
       const ports = { stateStore: broker.stateStore, hash: sha256 };
-      if (stored && event === "unsubscribe") {
-        for (const grant of listRequiredGrants(stored.value.consumer))
-          await approveGrant(ports, grant, getRemovalSubject(stored.value), cloud.now());
-      } else if (event !== "unsubscribe") {
-        await approveEvent(ports, request, cloud.now());
-      }
-      await events.send([{ to: broker.config.broker, event: request }]);
+      if (event === "detach") await approveEvent(ports, { event, durable, madeAt }, cloud.now());
+      else if (stored) await approveRemoval(stored.value);
+      await events.send([{ to: broker.config.broker, event: { event, durable, madeAt } }]);
     },
     drop: async (consumer: string): Promise<void> => {
       consumers = consumers.filter(({ id: otherId }) => otherId !== consumer);

@@ -7,7 +7,8 @@ import { getSubscriptionId } from "../../../../core/broker/destinations/subscrip
 import { acquireLease } from "../../../../core/broker/state/lease.ts";
 import { brokerId, connectionId, linkId } from "../../../../core/ids.ts";
 import type { ControlEvent } from "../../../../core/model/events.ts";
-import { createControlHarness } from "../../../support/control-harness.ts";
+import type { StateStore } from "../../../../core/model/state-store.ts";
+import { createControlHarness, withApprovals } from "../../../support/control-harness.ts";
 import { sha256 } from "../../../support/hash.ts";
 import {
   createMemoryStateStore,
@@ -19,6 +20,10 @@ const queue = "queue://orders";
 
 function records(events: readonly ControlEvent[]) {
   return events.map((event, index) => ({ ref: `r${index}`, event, sentAt: 0 }));
+}
+
+async function approvedRecords(stateStore: StateStore, events: readonly ControlEvent[]) {
+  return records(await Promise.all(events.map((event) => withApprovals(stateStore, event, 0))));
 }
 
 function connectionEvent(connection: string, destination: string): ControlEvent {
@@ -75,7 +80,7 @@ describe("a batch of control events", () => {
     const restored = { ...ports, table: { tableId: async () => "restored" } };
     const outcomes = await processControlBatch(
       restored,
-      records([connectionEvent("x", queue), deployed]),
+      await approvedRecords(ports.stateStore, [connectionEvent("x", queue), deployed]),
       0,
     );
     expect(outcomes.map(({ ref, verdict, why }) => [ref, verdict, why]).toSorted()).toEqual([
@@ -83,7 +88,11 @@ describe("a batch of control events", () => {
       ["r1", "applied", undefined],
     ]);
     expect(
-      await processControlBatch(restored, records([connectionEvent("x", queue)]), 0),
+      await processControlBatch(
+        restored,
+        await approvedRecords(ports.stateStore, [connectionEvent("x", queue)]),
+        0,
+      ),
     ).toMatchObject([{ verdict: "applied" }]);
   });
 
@@ -119,7 +128,13 @@ describe("a batch of control events", () => {
         closed: false,
       },
     };
-    expect(await processControlBatch(ports, records([filteredConsumer]), 0)).toEqual([
+    expect(
+      await processControlBatch(
+        ports,
+        await approvedRecords(ports.stateStore, [filteredConsumer]),
+        0,
+      ),
+    ).toEqual([
       {
         ref: "r0",
         event: "connection",
@@ -138,7 +153,7 @@ describe("a batch of control events", () => {
     };
     await processControlBatch(
       { ...ports, resources },
-      records([
+      await approvedRecords(ports.stateStore, [
         connectionEvent("x", queue),
         connectionEvent("y", queue),
         { event: "reconcile", destination: queue },
@@ -153,7 +168,11 @@ describe("a batch of control events", () => {
     const probes = { send: () => Promise.reject(new Error("no credentials")) };
     const outcomes = await processControlBatch(
       { ...ports, probes },
-      records([connectionEvent("x", queue), { event: "probe", link }, connectionEvent("y", queue)]),
+      await approvedRecords(ports.stateStore, [
+        connectionEvent("x", queue),
+        { event: "probe", link },
+        connectionEvent("y", queue),
+      ]),
       0,
     );
     expect(outcomes.map(({ verdict, why }) => [verdict, why])).toEqual([
@@ -176,7 +195,7 @@ describe("a batch of control events", () => {
     ];
     const outcomes = await processControlBatch(
       { ...ports, resources: { ...ports.resources, make: (resource) => make(resource as never) } },
-      records(events),
+      await approvedRecords(ports.stateStore, events),
       0,
     );
     expect(outcomes.map(({ verdict }) => verdict)).toEqual(["retry", "applied", "retry"]);
@@ -221,7 +240,7 @@ describe("a batch of control events", () => {
 
 test("a consumer is not ready while another invocation holds its destination's lease", async () => {
   const { ports, stateStore } = await createControlHarness();
-  const [event] = records([connectionEvent("x", queue)]);
+  const [event] = await approvedRecords(ports.stateStore, [connectionEvent("x", queue)]);
   const applyEvent = async (): Promise<unknown> =>
     (await processControlBatch(ports, event ? [event] : [], 0))[0]?.verdict;
   const waits = async () =>
@@ -253,8 +272,12 @@ describe("cleanup after a subscriber", () => {
   ])("is complete wherever control crashed during registration: $rule", async ({ left }) => {
     for (let writes = 1; writes <= 6; writes += 1) {
       const { ports, stateStore, cloud } = await createControlHarness();
-      const applyEvent = (of: typeof state, at: number, to: ControlPorts = ports) =>
-        processControlBatch(to, records([{ event: "connection", state: of }]), at);
+      const applyEvent = async (of: typeof state, at: number, to: ControlPorts = ports) =>
+        processControlBatch(
+          to,
+          await approvedRecords(stateStore, [{ event: "connection", state: of }]),
+          at,
+        );
       await applyEvent(state, 0, { ...ports, stateStore: crashAfterWrites(writes, stateStore) });
       await applyEvent(left, 11_000); // The crashed invocation's lease has expired.
       await processControlBatch(
@@ -285,7 +308,9 @@ describe("cleanup after a subscriber", () => {
     await ports.resources.make({ kind: "own-queue", queue: "x.c1.topic" });
     await processControlBatch(
       ports,
-      records([{ event: "connection", state: { ...state, counter: 2, closed: true } }]),
+      await approvedRecords(ports.stateStore, [
+        { event: "connection", state: { ...state, counter: 2, closed: true } },
+      ]),
       0,
     );
     await processControlBatch(ports, records([{ event: "expire", connection: "x" }]), 12_000);

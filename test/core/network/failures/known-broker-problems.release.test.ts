@@ -8,6 +8,7 @@ import { toDestination } from "../../../../core/destination/destination.ts";
 import { brokerId, connectionId, linkId } from "../../../../core/ids.ts";
 import { encodeProducer } from "../../../../core/message/encode/encode.ts";
 import type { ControlEvent } from "../../../../core/model/events.ts";
+import { withApprovals } from "../../../support/control-harness.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 import { chain, networkOf, pair } from "../../../support/simulator/topologies.ts";
 
@@ -16,8 +17,12 @@ const topic = "topic://TEST.FOO";
 const minute = 60_000;
 const day = 24 * 60 * minute;
 
-function sendEvents(net: SimulatedNetwork, at: string, events: readonly ControlEvent[]) {
-  return net.broker(at).ports.events.send(events.map((event) => ({ to: brokerId(at), event })));
+async function sendEvents(net: SimulatedNetwork, at: string, events: readonly ControlEvent[]) {
+  const { ports, stateStore } = net.broker(at);
+  const approved = await Promise.all(
+    events.map((each) => withApprovals(stateStore, each, net.now())),
+  );
+  return ports.events.send(approved.map((event) => ({ to: brokerId(at), event })));
 }
 
 async function linkState(net: SimulatedNetwork, at: string, to: string) {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { processControlBatch } from "../../../../../core/broker/control/batch.ts";
 import { connectionId } from "../../../../../core/ids.ts";
-import { createControlHarness } from "../../../../support/control-harness.ts";
+import { createControlHarness, withApprovals } from "../../../../support/control-harness.ts";
 import type { MemoryStateStore } from "../../../../support/memory/state-store.ts";
 
 const queue = "queue://orders";
@@ -24,14 +24,14 @@ beforeEach(async () => {
   world = await createControlHarness();
 });
 
-function control(
+async function control(
   event: ReturnType<typeof connectionEvent> | { event: "expire"; connection: string },
   now = 0,
   stateStore: MemoryStateStore = world.stateStore,
 ) {
   return processControlBatch(
     { ...world.ports, stateStore },
-    [{ ref: "r", event, sentAt: now }],
+    [{ ref: "r", event: await withApprovals(world.stateStore, event, now), sentAt: now }],
     now,
   );
 }

@@ -6,7 +6,7 @@ import type { RecordKind } from "../../../../../core/model/records.ts";
 import type { StateStore } from "../../../../../core/model/state-store.ts";
 import { getConnectionPhase } from "../../../../../core/presence/connection.ts";
 import type { ConsumerSpec } from "../../../../../core/presence/presence.ts";
-import { createControlHarness } from "../../../../support/control-harness.ts";
+import { createControlHarness, withApprovals } from "../../../../support/control-harness.ts";
 
 const queue = "queue://orders";
 const topic = "topic://prices";
@@ -50,7 +50,12 @@ async function control(
   };
   const ports = { ...world.ports, stateStore: { ...world.stateStore, write } };
   const now = minute * minuteMs;
-  const [outcome] = await processControlBatch(ports, [{ ref: "r", event, sentAt: now }], now);
+  const record = {
+    ref: "r",
+    event: await withApprovals(world.stateStore, event, now),
+    sentAt: now,
+  };
+  const [outcome] = await processControlBatch(ports, [record], now);
   return outcome?.verdict;
 }
 

@@ -4,7 +4,11 @@ import type { ControlPorts } from "../../../../../core/broker/control-ports.ts";
 import { connectionId } from "../../../../../core/ids.ts";
 import type { ControlEvent } from "../../../../../core/model/events.ts";
 import type { ConsumerSpec } from "../../../../../core/presence/presence.ts";
-import { createControlHarness, declareDestination } from "../../../../support/control-harness.ts";
+import {
+  createControlHarness,
+  declareDestination,
+  withApprovals,
+} from "../../../../support/control-harness.ts";
 
 const topic = "topic://prices";
 const minuteMs = 60_000;
@@ -21,8 +25,9 @@ beforeEach(async () => {
   await control({ event: "deployed", version: 1 }, 0);
 });
 
-function control(event: ControlEvent, now: number, ports: ControlPorts = world.ports) {
-  return processControlBatch(ports, [{ ref: "r", event, sentAt: now }], now);
+async function control(event: ControlEvent, now: number, ports: ControlPorts = world.ports) {
+  const approved = await withApprovals(world.stateStore, event, now);
+  return processControlBatch(ports, [{ ref: "r", event: approved, sentAt: now }], now);
 }
 
 function connectionEvent(counter: number, consumer: ConsumerSpec): ControlEvent {

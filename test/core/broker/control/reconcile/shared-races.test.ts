@@ -4,7 +4,11 @@ import type { DurableKey } from "../../../../../core/destination/durable-queue.t
 import { connectionId } from "../../../../../core/ids.ts";
 import type { ControlEvent } from "../../../../../core/model/events.ts";
 import { buildClientPresence } from "../../../../../core/presence/consumers.ts";
-import { createControlHarness, declareDestination } from "../../../../support/control-harness.ts";
+import {
+  createControlHarness,
+  declareDestination,
+  withApprovals,
+} from "../../../../support/control-harness.ts";
 
 const topic = "topic://prices";
 const destination = { kind: "topic", name: "prices" } as const;
@@ -49,7 +53,8 @@ async function createBroker() {
         },
       },
     };
-    const [outcome] = await processControlBatch(observed, [{ ref: "r", event, sentAt: now }], now);
+    const record = { ref: "r", event: await withApprovals(stateStore, event, now), sentAt: now };
+    const [outcome] = await processControlBatch(observed, [record], now);
     if (outcome?.verdict === "retry") pending.push(event);
   }
 

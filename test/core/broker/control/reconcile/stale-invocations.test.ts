@@ -8,7 +8,11 @@ import { createLinkRecord } from "../../../../../core/link/link.ts";
 import type { ControlEvent } from "../../../../../core/model/events.ts";
 import type { RecordKind, StateRecords } from "../../../../../core/model/records.ts";
 import type { ConsumerSpec } from "../../../../../core/presence/presence.ts";
-import { createControlHarness, declareDestination } from "../../../../support/control-harness.ts";
+import {
+  createControlHarness,
+  declareDestination,
+  withApprovals,
+} from "../../../../support/control-harness.ts";
 import { sha256 } from "../../../../support/hash.ts";
 
 const queue = "queue://orders";
@@ -98,8 +102,9 @@ function d1(selector?: string): ConsumerSpec {
   return { id: "d1", destination: topic, priority: 0, durable, ...(selector && { selector }) };
 }
 
-function control(event: ControlEvent, now = 0, ports: World = world.ports, sentAt = now) {
-  return processControlBatch(ports, [{ ref: "r", event, sentAt }], now);
+async function control(event: ControlEvent, now = 0, ports: World = world.ports, sentAt = now) {
+  const approved = await withApprovals(world.stateStore, event, sentAt);
+  return processControlBatch(ports, [{ ref: "r", event: approved, sentAt }], now);
 }
 
 /** Returns ports that run `meanwhile` once, before the first matching write. */
