@@ -13,18 +13,21 @@ import { aNetwork, parseValidNetwork } from "./parse.ts";
 
 const policy = { redeliveryPolicy: { maximumRedeliveries: 3 } };
 const network = parseValidNetwork(
-  aNetwork({
-    networkConnectors: [{ name: "link", to: "eu", duplex: true }],
-    consumers: [
-      { destination: "jobs", worker: true },
-      { destination: "tasks.fifo", worker: true },
-      { destination: "plain", worker: false },
-    ],
-    destinationPolicies: [
-      { destination: "queue://>", standby: { broker: "eu" }, ...policy },
-      { destination: "queue://tasks.fifo", ...policy },
-    ],
-  }),
+  aNetwork(
+    {
+      networkConnectors: [{ name: "link", to: "eu", duplex: true }],
+      consumers: [
+        { destination: "jobs", worker: true },
+        { destination: "tasks.fifo", worker: true },
+        { destination: "plain", worker: false },
+      ],
+      destinationPolicies: [
+        { destination: "queue://>", standby: { broker: "eu" }, ...policy },
+        { destination: "queue://tasks.fifo", ...policy },
+      ],
+    },
+    { bestEffortFifoQueues: ["tasks.fifo"] },
+  ),
 );
 const config = getBrokerConfig(network, brokerId("us"));
 

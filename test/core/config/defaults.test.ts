@@ -135,6 +135,8 @@ describe("destinationPolicies", () => {
     );
     expect(getConfig(input, "us").destinationPolicies).toMatchObject([
       { rateLimit: 3, replayDelay: 0 },
+      { destination: "queue://>" },
+      { destination: "topic://>" },
     ]);
     expect(getPolicy(input, "eu", "a")).toMatchObject({ rateLimit: 1, replayDelay: 2 });
   });
@@ -210,7 +212,7 @@ describe("errors and warnings point at what the user wrote", () => {
 });
 
 describe("suggestions about lost keys", () => {
-  const wide = { destination: "queue://>", ...policy };
+  const wide = { destination: "queue://>", ...policy, replayWhenNoConsumers: false };
   const suggest = (input: unknown) => parseValidNetwork(input).policySuggestions ?? [];
 
   test.for<[string, object[], string[]]>([

@@ -20,6 +20,7 @@ function aNetwork({ policy = {}, us = {}, eu = {}, links = ["us <-> eu"] as unkn
       ap: { region: "ap-south-1" },
     },
     links,
+    bestEffortFifoQueues: [">"],
   };
 }
 
@@ -83,6 +84,7 @@ function anAutoNetwork({ us = {}, eu = {}, links = ["us <-> eu"], policy = {} })
       ap: { region: "ap-south-1" },
     },
     links,
+    bestEffortFifoQueues: [">"],
   };
 }
 

@@ -4,17 +4,17 @@ import { someConnector } from "./arbitraries.ts";
 import { aConnector, aNetwork, parseValidNetwork } from "./parse.ts";
 
 test.for([
-  { rule: "flat", policy: { replayWhenNoConsumers: true, replayDelay: 500 } },
+  { rule: "flat", policy: { replayWhenNoConsumers: false, replayDelay: 500 } },
   {
     rule: "nested, as in ActiveMQ",
     policy: {
-      conditionalNetworkBridgeFilterFactory: { replayWhenNoConsumers: true, replayDelay: 500 },
+      conditionalNetworkBridgeFilterFactory: { replayWhenNoConsumers: false, replayDelay: 500 },
     },
   },
   {
     rule: "in both places, where the nested value wins",
     policy: {
-      replayWhenNoConsumers: true,
+      replayWhenNoConsumers: false,
       replayDelay: 1,
       conditionalNetworkBridgeFilterFactory: { replayDelay: 500 },
     },
@@ -23,20 +23,21 @@ test.for([
   const { brokers } = parseValidNetwork(
     aNetwork({ destinationPolicies: [{ destination: "orders.>", ...policy }] }),
   );
-  expect(brokers[0]?.destinationPolicies).toEqual([
-    {
-      destination: "queue://orders.>",
-      enableAudit: true,
-      replayWhenNoConsumers: true,
-      replayDelay: 500,
-      selectorAware: false,
-      rateLimit: 0,
-      rateDuration: 1_000,
-      useConsumerPriority: true,
-      strictOrderDispatch: false,
-      expireMessagesPeriod: 30_000,
-    },
-  ]);
+  const { redeliveryPolicy, deadLetterStrategy } = brokers[1]?.destinationPolicies?.[0] ?? {};
+  expect(brokers[0]?.destinationPolicies?.[0]).toEqual({
+    destination: "queue://orders.>",
+    enableAudit: true,
+    replayWhenNoConsumers: false,
+    replayDelay: 500,
+    selectorAware: false,
+    rateLimit: 0,
+    rateDuration: 1_000,
+    useConsumerPriority: true,
+    strictOrderDispatch: false,
+    expireMessagesPeriod: 30_000,
+    redeliveryPolicy,
+    deadLetterStrategy,
+  });
 });
 
 test("C10 a connector with only `to` has ActiveMQ's defaults", () => {
@@ -97,7 +98,10 @@ test("a broker with only a region has the defaults", () => {
     subscriptionGrace: 15,
     peerLease: 3600,
     removalPolicy: "retain",
-    destinationPolicies: [],
+    destinationPolicies: ["queue://>", "topic://>"].map((destination) =>
+      expect.objectContaining({ destination }),
+    ),
+    deployment: { alarmOnErrors: true, fairTopics: true, logLevel: "warn", systemLogLevel: "warn" },
   });
 });
 
@@ -269,7 +273,7 @@ describe("FIFO support of a connector", () => {
       fifo: undefined,
     },
   ])("$rule", ({ declared, connector, fifo }) => {
-    const input = aConnector(connector);
+    const input = aConnector(connector, { bestEffortFifoQueues: [">"] });
     const brokers = { ...input.brokers, eu: { ...input.brokers.eu, queues: [declared] } };
     expect(parseValidNetwork({ ...input, brokers }).connectors[0]?.fifo).toBe(fifo);
   });

@@ -33,6 +33,7 @@ function aNetwork(variation: Variation) {
       ap: { region: "ap-south-1", ...variation.ap },
     },
     links: variation.links ?? ["us <-> eu"],
+    bestEffortFifoQueues: [">"],
   };
 }
 
@@ -215,7 +216,11 @@ describe("coverage", () => {
   test.for<[string, Variation, RegExp[]]>([
     ["dead letters", {}, [/orders\.>: .* dead letters again, because queue:..ActiveMQ.DLQ has no/]],
     ["protected dead letters", { others: [deadLetters] }, []],
-    ["discarded dead letters", { policy: { deadLetterStrategy: { discarding: {} } } }, []],
+    [
+      "discarded dead letters",
+      { policy: { deadLetterStrategy: { discarding: {} }, redeliveryPolicy: {} } },
+      [],
+    ],
     [
       "a queue that a pattern stands for",
       { us: { queues: ["orders.new"] } },

@@ -33,6 +33,7 @@ import {
   type DurableSubscription,
   getSubscriptionQueue,
   isDurable,
+  isSameSubscription,
 } from "../../../core/presence/durable.ts";
 import { listRequiredGrants } from "../../../core/presence/grants.ts";
 import { type ConsumerSpec, matchesSubscriber } from "../../../core/presence/presence.ts";
@@ -191,7 +192,7 @@ export function createSimulatedClient(
   const approveRedefinition = async (consumer: ConsumerSpec): Promise<void> => {
     if (!isDurable(consumer) || consumer.durable.transient) return;
     const stored = await broker.stateStore.read("durable", "", getDurableId(consumer.durable));
-    if (stored && getSubscriptionQueue(stored.value.consumer) !== getSubscriptionQueue(consumer))
+    if (stored && !isSameSubscription(consumer, stored.value.consumer))
       await approveRemoval(stored.value);
   };
 
