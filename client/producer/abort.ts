@@ -1,5 +1,5 @@
 import { withResolvers } from "../../core/with-resolvers.ts";
-import { SpanMqError } from "../errors/errors.ts";
+import { invalidArgument, SpanMqError } from "../errors/errors.ts";
 
 /** Sends that share a signal share one listener, because Node can warn above ten listeners. */
 const waitersBySignal = new WeakMap<AbortSignal, Set<() => void>>();
@@ -11,14 +11,10 @@ const waitersBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 export async function sendUnlessAborted<T>(
   send: () => Promise<T>,
   signal: AbortSignal | undefined,
-  onProblem: (problem: Error) => void,
 ): Promise<T> {
   if (!signal) return send();
-  if (typeof signal.addEventListener !== "function") {
-    const text = "the signal option was ignored: pass an AbortSignal, such as controller.signal";
-    onProblem(new SpanMqError(text, { code: "INVALID_ARGUMENT" }));
-    return send();
-  }
+  if (typeof signal.addEventListener !== "function")
+    throw invalidArgument("the signal option must be an AbortSignal, such as controller.signal");
   if (signal.aborted) throw abortedError(signal, "the message was not sent");
   const { promise: aborted, reject } = withResolvers<never>();
   const removeWaiter = addWaiter(signal, () =>

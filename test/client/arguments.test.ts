@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { withDefinitions } from "../../client/connection/definitions.ts";
 import { connect, dynamoStore, once, onceInLambda } from "../../client/index.ts";
 import { toProducerMessage } from "../../client/message/outgoing.ts";
 import { createRegions, settle } from "./failover/fake-regions.ts";
@@ -12,7 +13,7 @@ describe.for(["single", "failover"])("a %s connection", (kind) => {
   async function open() {
     if (kind === "single") return new FakeBroker();
     const regions = createRegions();
-    return { connection: await regions.connect(), problems: regions.problems };
+    return { connection: withDefinitions(await regions.connect()), problems: regions.problems };
   }
 
   test("sends and replies with JSON as it was at the call, and refuses other values", async () => {
@@ -91,6 +92,14 @@ test.for(
   }),
 )("%s explains that it needs options", async ([, call]) => {
   await expect(call()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+});
+
+test("connect refuses both broker and brokers, of which it could obey only one", async () => {
+  const options = { network: "test", broker: "a", brokers: [{ broker: "b" }] };
+  await expect(connect(options)).rejects.toMatchObject({
+    code: "INVALID_ARGUMENT",
+    message: expect.stringContaining("not both"),
+  });
 });
 
 test("reads properties from a Map", () => {

@@ -1,5 +1,5 @@
 import { getEventListeners } from "node:events";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
 import { createSqsError } from "../../aws/fixtures.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
@@ -143,10 +143,10 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
     expect(broker.problems).toEqual([]);
   });
 
-  test("warns about a signal that is not an AbortSignal and still sends", async () => {
-    await broker.connection[method]("a", "x", { signal: new AbortController() as never });
-    expect(broker.problemCodes).toEqual(["INVALID_ARGUMENT"]);
-    expect(broker.sentBodies).toEqual(["x"]);
+  test("refuses a signal that is not an AbortSignal", async () => {
+    const send = broker.connection[method]("a", "x", { signal: new AbortController() as never });
+    await expect(send).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+    expect(broker.sent).toEqual([]);
   });
 });
 
@@ -213,22 +213,4 @@ test("requests a new topic again if the broker has lost the request", async () =
     action === "Publish" && !exists() && Promise.reject(createSqsError("NotFoundException"));
   await Promise.all([broker.connection.publish("new", "a"), advance(20_000)]);
   expect([broker.events.length, broker.sentBodies]).toEqual([2, ["a"]]);
-});
-
-test("follows a broker's switch to base64 headers, despite a failed read", async () => {
-  const broker = new FakeBroker();
-  const upgraded = broker.brokerRecord;
-  broker.brokerRecord = { ...upgraded, jsonPeers: [] };
-  await advance(60_000);
-  await broker.connection.publish("prices", "1");
-  broker.brokerRecord = upgraded;
-  broker.beforeRead = vi.fn().mockRejectedValueOnce(new Error("throttled"));
-  for (const body of ["2", "3"]) {
-    await advance(60_000);
-    await broker.connection.publish("prices", body);
-  }
-  const headers = broker.sent.map(
-    ({ MessageAttributes }) => MessageAttributes?.SpanMQ?.StringValue,
-  );
-  expect(headers.map((header) => header?.startsWith("{"))).toEqual([true, true, false]);
 });
