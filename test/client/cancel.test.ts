@@ -1,6 +1,5 @@
 import { expect, test, vi } from "vitest";
 import type { ConnectionContext } from "../../client/broker/context.ts";
-import { createFeatureCheck } from "../../client/broker/features.ts";
 import { createConnection } from "../../client/connection/connection.ts";
 import { cancelEverywhere, listBrokersToAsk } from "../../client/failover/cancel.ts";
 import type { Candidate } from "../../client/failover/candidate.ts";
@@ -62,12 +61,6 @@ test.for([
 ] as const)("refuses %s with the id %o", async ([name, id, code]) => {
   const cancelling = open().connection.cancelScheduled(name as string, id as string);
   await expect(cancelling).rejects.toMatchObject({ code });
-});
-
-test("refuses at a broker that ignores markers", async () => {
-  const requireFeature = createFeatureCheck(new FakeBroker().context.watch);
-  const cancelling = open({ requireFeature }).connection.cancelScheduled("queue://a", "id");
-  await expect(cancelling).rejects.toMatchObject({ code: "BROKER_TOO_OLD" });
 });
 
 test("rejects with UNPROTECTED only if the destination's standby was not told", async () => {

@@ -160,16 +160,14 @@ describe("a running consumer", () => {
     expect(receives.mock.lastCall?.[0].input).toMatchObject({ VisibilityTimeout: 600 });
   });
 
-  test("is no longer denied once restrictConsumers is off", async () => {
+  test("is no longer denied once its role has the grant", async () => {
     const broker = new FakeBroker();
     const denied = Object.assign(new Error("no"), { name: "AccessDeniedException" });
-    Object.assign(broker.context.stateStore, { write: () => Promise.reject(denied) });
-    broker.deploy({ deployment: { restrictConsumers: true } });
-    await advance(10_000);
+    broker.beforeWrite = () => Promise.reject(denied);
     await broker.connection.consume("jobs", () => {});
     const ready = () => settle(broker.connection.ready({ timeout: 0 }));
     await expect(ready()).rejects.toMatchObject({ code: "ACCESS_DENIED" });
-    broker.deploy({ deployment: {} });
+    broker.beforeWrite = () => {};
     await advance(2 * minuteMs);
     await expect(ready()).rejects.toMatchObject({ code: "TIMEOUT" });
   });

@@ -1,7 +1,7 @@
 import type { Message } from "@aws-sdk/client-sqs";
 import { afterEach, beforeEach, vi } from "vitest";
 import { createAddressResolver } from "../../aws/addresses.ts";
-import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
+import type { DeliveryCount, DeliveryCounts } from "../../aws/dynamodb/delivery-counts.ts";
 import { sleep } from "../../client/async/waiting.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
 import { createConnection } from "../../client/connection/connection.ts";
@@ -92,6 +92,8 @@ export class FakeBroker {
   };
   /** Runs before each read of `brokerRecord`, and may delay it or throw. */
   beforeRead: () => unknown = () => {};
+  /** Runs before each write to the state table, such as a consumer's proof of its grants. */
+  beforeWrite: () => unknown = () => {};
   listPauses = async (): Promise<{ id: string }[]> => [];
   readonly #watch = new BrokerWatch(
     this.brokerRecord,
@@ -109,6 +111,10 @@ export class FakeBroker {
     stateStore: {
       read: async (kind: string) =>
         kind === "view" ? { value: { readyAt: 1_000, candidates: [] } } : undefined,
+      write: async () => {
+        await this.beforeWrite();
+        return 1;
+      },
     } as never,
     events: {
       send: async (events) => {
@@ -117,7 +123,7 @@ export class FakeBroker {
         return { dropped: 0 };
       },
     },
-    deliveryCounts: { add: () => Promise.reject(new Error("this broker has no audit table")) },
+    deliveryCounts: createDeliveryCounts(),
     cancellations: createMemoryCancellations(),
     openPartner: () => Promise.reject(new Error("this broker has no partner")),
     bodies: createMemoryBodies(),
@@ -146,7 +152,7 @@ export class FakeBroker {
     };
   }
 
-  /** Makes the client count deliveries. Its dead letters appear in `sentBodies`. */
+  /** Sets the limit of every queue, without back-off. The dead letters appear in `sentBodies`. */
   limitRedeliveries(
     maximumRedeliveries: number,
     isThrottled = (_: { postponements: number }) => false,
@@ -155,18 +161,7 @@ export class FakeBroker {
     Object.assign(this.context.config, {
       destinationPolicies: [{ destination: "queue://>", redeliveryPolicy }],
     });
-    const rows = new Map<string, DeliveryCount>();
-    this.context.deliveryCounts.add = async (key, amounts) => {
-      if (isThrottled(amounts)) throw new Error("throttled");
-      const { deliveries = 0, postponements = 0, unfinished = 0 } = rows.get(key) ?? {};
-      const totals = {
-        deliveries: deliveries + amounts.deliveries,
-        postponements: postponements + amounts.postponements,
-        unfinished: unfinished + (amounts.unfinished ?? 0),
-      };
-      rows.set(key, totals);
-      return totals;
-    };
+    this.context.deliveryCounts.add = createDeliveryCounts(isThrottled).add;
   }
 
   enqueue(bodies: readonly string[], group?: string): void {
@@ -255,6 +250,23 @@ export class FakeBroker {
     }
     return visible;
   }
+}
+
+function createDeliveryCounts(isThrottled = (_: DeliveryCount) => false): DeliveryCounts {
+  const rows = new Map<string, DeliveryCount>();
+  return {
+    async add(key, amounts) {
+      if (isThrottled(amounts)) throw new Error("throttled");
+      const { deliveries = 0, postponements = 0, unfinished = 0 } = rows.get(key) ?? {};
+      const totals = {
+        deliveries: deliveries + amounts.deliveries,
+        postponements: postponements + amounts.postponements,
+        unfinished: unfinished + (amounts.unfinished ?? 0),
+      };
+      rows.set(key, totals);
+      return totals;
+    },
+  };
 }
 
 function readBody(entry: Input): string {

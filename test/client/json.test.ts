@@ -7,7 +7,6 @@ import {
   memoryStore,
   once,
   UnrecoverableError,
-  type ValidatedMessage,
 } from "../../client/index.ts";
 import { serializeBody } from "../../client/message/body.ts";
 import { toReceivedMessage } from "../../client/message/received.ts";
@@ -83,12 +82,12 @@ test("json() parses the body, and leaves the message cloneable", () => {
 describe("consuming", () => {
   async function consume(
     bodies: string[],
-    handler: Handler<ValidatedMessage<unknown>>,
+    handler: Handler,
     options = {},
     broker = new FakeBroker(),
   ) {
     broker.enqueue(bodies, "group");
-    const consumer = broker.connection.consume("jobs", handler as Handler, options);
+    const consumer = broker.connection.consume("jobs", handler, options);
     await advance(3_000);
     await consumer;
     const reports = broker.sent.map(({ MessageAttributes }) =>
@@ -101,7 +100,7 @@ describe("consuming", () => {
     return () => Promise.reject(error);
   }
 
-  test("reports invalid messages as a 0.2 broker expects, and continues the group", async () => {
+  test("reports invalid messages as unrecoverable, and continues the group", async () => {
     const seen: unknown[] = [];
     const { reports, left } = await consume(
       ["oops", '{"amount":1}', '{"amount":"2"}'],
@@ -163,14 +162,6 @@ describe("consuming", () => {
     });
     await consume(["a"], throwing(new UnrecoverableError()), {}, broker);
     expect(broker.problems[0]?.message).toContain(text);
-  });
-
-  test("sends no report to a 0.1 broker, which would deliver it again", async () => {
-    const broker = new FakeBroker();
-    Object.assign(broker.context.config, { headerEncoding: undefined });
-    const result = await consume(["a"], throwing(new UnrecoverableError()), {}, broker);
-    expect(result).toMatchObject({ reports: [], left: ["a"] });
-    expect(broker.problems[0]?.message).toContain("upgrade broker a");
   });
 
   test.for([{}, JSON.parse])("refuses the schema %s", async (invalid) => {

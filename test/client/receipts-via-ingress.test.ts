@@ -19,7 +19,7 @@ test.each([
   const journal = createReceiptJournal(
     { send: async () => [{ status: "unknown", why: "no answer" }] },
     () => sqs,
-    () => ({ config, features: ["relayedReceipts"] }),
+    () => ({ config }),
   );
   await journal.send([{ primary: brokerId("a"), standby: brokerId("b"), body: "{}" }]);
   expect(groups).toEqual([row.expected]);

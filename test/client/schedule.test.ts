@@ -1,15 +1,18 @@
 import middy from "@middy/core";
 import type { Context } from "aws-lambda";
-import { beforeEach, expect, test, vi } from "vitest";
-import { createFeatureCheck } from "../../client/broker/features.ts";
-import { type WorkerEvent, workerMiddleware } from "../../client/index.ts";
+import { beforeEach, describe, expect, test, vi } from "vitest";
+import { transact, type WorkerEvent, workerMiddleware } from "../../client/index.ts";
+import { type GatewaySendOptions, gatewayFields } from "../../client/message/outgoing.ts";
+import { sendOutputs } from "../../client/transaction/outbox.ts";
 import {
   createBypassChecker,
   createPropertyChecker,
 } from "../../client/warnings/broker-properties.ts";
 import { createTopicEvent } from "../../local/events/builders.ts";
+import { createMemoryCommitStore } from "../../local/fake/commit-store.ts";
+import { createFakeConnection } from "../../local/fake/connection.ts";
 import { aMessage } from "../support/a-message.ts";
-import { advance, FakeBroker, useFakeClock } from "./fake-broker.ts";
+import { FakeBroker, useFakeClock } from "./fake-broker.ts";
 
 useFakeClock();
 const now = Date.UTC(2026, 0);
@@ -35,10 +38,10 @@ test.each([
     { properties: { AMQ_SCHEDULED_DELAY: "5000" }, timeToLive: 10 },
     { delay: 5_000, expiration: now + 5_010 },
   ],
-])("schedules %o in a header that older brokers refuse", async (options, fields) => {
+])("schedules %o in the header", async (options, fields) => {
   const broker = new FakeBroker();
   await broker.connection.send("orders", "x", options);
-  expect(readHeader(broker)).toEqual({ v: 1, min: 4, timestamp: now, ...fields });
+  expect(readHeader(broker)).toEqual({ v: 1, timestamp: now, ...fields });
   expect(broker.problems).toEqual([]);
 });
 
@@ -51,39 +54,77 @@ test.each([
 ])("sends %o as an ordinary message, even to a FIFO queue", async (options) => {
   const broker = new FakeBroker();
   await broker.connection.send("a.fifo", "x", options);
-  expect(readHeader(broker).min).toBeUndefined();
+  expect(Object.keys(readHeader(broker))).not.toEqual(
+    expect.arrayContaining([expect.stringMatching(/^(delay|deliveryTime)$/)]),
+  );
   expect(broker.problems).toEqual([]);
 });
 
-test.each([
-  ["a.fifo", { delay: 1_000 }],
-  ["orders", { delay: "1s" as never }],
-  ["orders", { delay: 367 * day }],
-  ["orders", { delay: 1_000, timeToLive: 10 }],
-])("still sends to %s with %o, and reports the ignored option once", async (queue, options) => {
-  const broker = new FakeBroker();
-  await broker.connection.send(queue, "x", options);
-  await broker.connection.send(queue, "x", options);
-  expect(readHeader(broker).delay).toBeUndefined();
-  expect(broker.problems).toMatchObject([{ code: "UNKNOWN_OPTION" }]);
+describe.for([
+  ["a.fifo", "AMQ_SCHEDULED_TIME", now + day, {}],
+  ["a.fifo", "x-opt-delivery-delay", 1_000, {}],
+  ["orders", "_HQ_SCHED_DELIVERY", now + 367 * day, {}],
+  ["orders", "JMSDeliveryTime", "soon", {}],
+  ["orders", "x-opt-delivery-time", now + day, { timeToLive: 10 }],
+  ["orders", "AMQ_SCHEDULED_TIME", now + day, { delayMs: 10 }],
+  ["orders", "x-opt-delivery-cron", "0 * * * *", {}],
+] as const)("a message to %s that cannot obey %s %s with %o", ([queue, name, value, more]) => {
+  const options = { ...more, properties: { [name]: String(value) } };
+  const refusal = { code: "INVALID_ARGUMENT", message: expect.stringContaining(name) };
+
+  test("is refused", async () => {
+    const broker = new FakeBroker();
+    await expect(broker.connection.send(queue, "x", options)).rejects.toMatchObject(refusal);
+    expect(broker.sent).toEqual([]);
+  });
+
+  test("is refused by the fake connection, and before a transaction commits", async () => {
+    await using connection = createFakeConnection({});
+    await expect(connection.send(queue, "x", options)).rejects.toMatchObject(refusal);
+    const committing = transact((tx) => tx.send(queue, "x", options), {
+      table: "once",
+      connection,
+    });
+    await expect(committing).rejects.toMatchObject(refusal);
+    expect(connection.sent).toEqual([]);
+  });
+
+  test("is sent for a gateway's client, and reported once", async () => {
+    const broker = new FakeBroker();
+    const fromGateway: GatewaySendOptions = { ...options, [gatewayFields]: {} };
+    for (const body of ["x", "y"]) await broker.connection.send(queue, body, fromGateway);
+    expect(broker.sentBodies).toEqual(["x", "y"]);
+    expect(JSON.stringify(broker.sent[0])).toContain(name);
+    expect(broker.problems).toMatchObject([
+      { code: "UNSUPPORTED_PROPERTY", message: expect.stringContaining(name) },
+    ]);
+  });
 });
 
-test.each([
-  ["a.fifo", now + day, {}],
-  ["orders", now + 367 * day, {}],
-  ["orders", "soon", {}],
-  ["orders", now + day, { timeToLive: 10 }],
-  ["orders", now + day, { delayMs: 10 }],
-])("sends to %s and reports AMQ_SCHEDULED_TIME %s with %o", async (queue, time, options) => {
+test("accepts a scheduling property that the option satisfies", async () => {
   const broker = new FakeBroker();
-  const properties = { AMQ_SCHEDULED_TIME: String(time) };
-  for (const body of ["x", "y"])
-    await broker.connection.send(queue, body, { ...options, properties });
-  expect(broker.sentBodies).toEqual(["x", "y"]);
-  expect(JSON.stringify(broker.sent[0])).toContain("AMQ_SCHEDULED_TIME");
-  expect(broker.problems).toMatchObject([
-    { code: "UNSUPPORTED_PROPERTY", message: expect.stringContaining("AMQ_SCHEDULED_TIME") },
-  ]);
+  const properties = { JMSDeliveryTime: String(now + day) };
+  await broker.connection.send("orders", "x", { deliverAt: now + day, properties });
+  expect(readHeader(broker)).toMatchObject({ deliveryTime: now + day });
+});
+
+test.for([
+  { options: { delay: 1_000 }, properties: {} },
+  { options: {}, properties: { JMSDeliveryTime: { type: "string", value: String(now + day) } } },
+] as const)("sends an output that 0.12 committed for a FIFO queue with %j", async (fields) => {
+  const broker = new FakeBroker();
+  const { context } = broker;
+  const { network, broker: name } = context.config;
+  const output = { destination: "queue://a.fifo", body: { text: "x" }, createdAt: now, ...fields };
+  const origin = { network, broker: name, scope: "transact", messageId: "1", committedAt: now };
+  const commit = { key: "1", pending: { ...origin, outputs: [output] } };
+  const store = createMemoryCommitStore(() => {});
+  await store.commit(commit, []);
+  await sendOutputs(
+    { table: "once", store, connection: broker.connection, host: { context } },
+    commit,
+  );
+  expect(broker.sentBodies).toEqual(["x"]);
 });
 
 test("publishes a scheduled message through the ingress queue", async () => {
@@ -105,6 +146,11 @@ test.each([
   ["orders", { properties: { AMQ_SCHEDULED_CRON: "0 * * * *" } }, "EventBridge Scheduler"],
   ["orders", { properties: { AMQ_SCHEDULED_REPEAT: -1 } }, "EventBridge Scheduler"],
   ["a.fifo", { delayMs: 1 }, "on a standard queue"],
+  ["a.fifo", { delay: 1_000 }, "on a standard queue"],
+  ["orders", { delay: "1s" as never }, "delay '1s' must be milliseconds"],
+  ["orders", { delay: Number.NaN }, "delay NaN must be milliseconds"],
+  ["orders", { delay: 367 * day }, "at most 366 days"],
+  ["orders", { delay: 1_000, timeToLive: 10 }, "expire before it is due"],
 ])("refuses a send to %s with %o", async (queue, options, text) => {
   const broker = new FakeBroker();
   await expect(broker.connection.send(queue, "x", options)).rejects.toMatchObject({
@@ -112,21 +158,6 @@ test.each([
     message: expect.stringContaining(text),
   });
   expect(broker.sent).toEqual([]);
-});
-
-test("refuses a feature until the broker has been upgraded", async () => {
-  const broker = new FakeBroker();
-  const read = vi.fn();
-  broker.beforeRead = read;
-  broker.brokerRecord = { ...broker.brokerRecord, features: ["scheduled"] };
-  const requireFeature = createFeatureCheck(broker.context.watch);
-  const use = () => requireFeature("scheduled", "delayMs");
-  expect(use).toThrow(expect.objectContaining({ code: "BROKER_TOO_OLD" }));
-  await advance(10_000);
-  expect(use).toThrow("broker a is too old for delayMs");
-  await advance(0);
-  expect(use).not.toThrow();
-  expect(read).toHaveBeenCalledOnce();
 });
 
 test("reports each property that the broker does not act on once, and sends the message", async () => {

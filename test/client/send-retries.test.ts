@@ -3,6 +3,7 @@ import { json } from "node:stream/consumers";
 import type { SendMessageBatchRequestEntry } from "@aws-sdk/client-sqs";
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../client/index.ts";
+import { brokerFeatures } from "../../core/broker/previous-release.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { networkOf, pair } from "../support/simulator/topologies.ts";
 import { decodeSent } from "./decode-sent.ts";
@@ -14,8 +15,15 @@ interface Input extends SendMessageBatchRequestEntry {
   readonly Entries?: SendMessageBatchRequestEntry[];
 }
 
-const config = aBrokerConfig({ ...networkOf(pair), deployment: { stableMessageIds: true } }, "a");
-const brokerRecord = { config, version: 1, keys: [], peerKeys: {}, counter: 1_000 };
+const config = aBrokerConfig(networkOf(pair), "a");
+const brokerRecord = {
+  config,
+  version: 1,
+  keys: [],
+  peerKeys: {},
+  features: brokerFeatures,
+  counter: 1_000,
+};
 
 /** Accepts every send, but closes the socket instead of answering the SDK's first attempt. */
 async function startLossyAws() {

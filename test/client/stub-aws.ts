@@ -47,6 +47,8 @@ export interface StubAws {
   readonly messages: object[];
   /** While this is set, every call is denied. */
   isDenying?: boolean;
+  /** Replaces the `features` in the record of the broker that has this name. */
+  oldBroker?: { readonly name: string; readonly features: readonly string[] | undefined };
 }
 
 /** Answers for an idle broker, and never closes a socket itself. */
@@ -65,7 +67,7 @@ export async function startStubAws(tls?: ServerOptions): Promise<StubAws> {
     if (action === "ReceiveMessage" && stub.messages.length > 0)
       return void response.end(JSON.stringify({ Messages: stub.messages.splice(0) }));
     if (action === "ReceiveMessage") await sleep(20);
-    response.end(target ? JSON.stringify(answerJson(action, body)) : answerQuery(action));
+    response.end(target ? JSON.stringify(answerJson(stub, action, body)) : answerQuery(action));
   }
 
   const server = tls ? createTlsServer(tls, respond) : createServer(respond);
@@ -84,10 +86,13 @@ export async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-function answerJson(action: string, body: string): object {
+function answerJson({ oldBroker }: StubAws, action: string, body: string): object {
   const { Entries = [], TableName = "" } = JSON.parse(body || "{}");
-  if (action === "GetItem" && !TableName.includes("absent"))
-    return { Item: { ...JSON.parse(body).Key, v: { S: JSON.stringify(record) }, rev: { N: "1" } } };
+  if (action === "GetItem" && !TableName.includes("absent")) {
+    const isOld = oldBroker && TableName.includes(`-${oldBroker.name}-`);
+    const stored = JSON.stringify(isOld ? { ...record, features: oldBroker.features } : record);
+    return { Item: { ...JSON.parse(body).Key, v: { S: stored }, rev: { N: "1" } } };
+  }
   if (action === "GetSecretValue") return { SecretString: '{"username":"u","password":"p"}' };
   return { Successful: Entries.map(({ Id }: { Id: string }) => ({ Id, MessageId: Id })) };
 }

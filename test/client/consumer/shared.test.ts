@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { advance, FakeBroker, useFakeClock } from "../fake-broker.ts";
 
 useFakeClock();
@@ -27,18 +26,6 @@ test.for([
   const { connection, events } = new FakeBroker();
   const subscribing = connection.subscribeDurable("a", "name", ignore, options as never);
   await expect(subscribing).rejects.toThrow(says);
-  expect(events).toEqual([]);
-});
-
-test("an older broker is never sent a shared subscriber", async () => {
-  const { connection, context, events } = new FakeBroker();
-  const requireFeature = createFeatureCheck(context.watch);
-  Object.assign(context, { requireFeature });
-  for (const subscribe of [
-    () => connection.subscribe("a", ignore, { shared: "cache" }),
-    () => connection.subscribeDurable("a", "name", ignore, { shared: true }),
-  ])
-    await expect(subscribe()).rejects.toMatchObject({ code: "BROKER_TOO_OLD" });
   expect(events).toEqual([]);
 });
 

@@ -58,7 +58,7 @@ describe("local and remote subscribers receive the messages that match their sel
     await publishAll(us, topic);
     await waitForIdleNetwork(running(), subscriberQueues);
     expect(listeners.map(({ texts }) => texts())).toEqual([got, got]);
-    expect(listeners.map(({ consumer }) => consumer.passedOver())).toEqual([0, 0]);
+    expect(listeners.map(({ consumer }) => consumer.filteredCount())).toEqual([0, 0]);
     await Promise.all([us.close(), eu.close()]);
   });
 });
@@ -69,5 +69,5 @@ test("SEL-21: a noLocal subscriber skips its own connection's messages", async (
   await here.ready({ timeout: longWait.timeout });
   await here.publish("chat", "mine");
   await other.publish("chat", "yours");
-  await eventually(() => [texts(), consumer.passedOver()]).toEqual([["yours"], 1]);
+  await eventually(() => [texts(), consumer.filteredCount()]).toEqual([["yours"], 1]);
 });

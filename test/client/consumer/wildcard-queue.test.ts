@@ -15,9 +15,6 @@ test.each([
   const keys = [`${kind}://other`];
   const list = async () => keys.map((id) => ({ id, value: { destination: toDestination(id) } }));
   Object.assign(broker.context.stateStore, { list });
-  const deployment = { restrictConsumers: error === "AccessDenied" };
-  Object.assign(broker.context.config, { deployment });
-  Object.assign(broker.context.stateStore, { write: async () => 1 });
   broker.beforeCall = () => Promise.reject(createSqsError(error));
   const spec = { id: "c1", destination: `${kind}://prices.>`, priority: 0 };
   const consumer = startConsumer(broker.context, spec, () => {}, {});

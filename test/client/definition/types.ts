@@ -12,7 +12,6 @@ import {
   type MessageConsumer,
   memoryStore,
   once,
-  type TransactionContext,
   transact,
   transactional,
   workerMiddleware,
@@ -133,12 +132,3 @@ broker.queue(orders);
 broker.grantSend(role, orders, paid, "other");
 // @ts-expect-error A topic is not a queue.
 broker.queue(paid);
-
-// Released interfaces take only names, so that their implementations receive only names.
-expectTypeOf<Parameters<Client["send"]>[0]>().toEqualTypeOf<string>();
-// @ts-expect-error
-await (client as Client).consume(orders, handleAny);
-// @ts-expect-error
-await transact((tx: TransactionContext) => tx.send(orders, order), outbox);
-// @ts-expect-error
-(broker as IBroker).grantSend(role, orders);

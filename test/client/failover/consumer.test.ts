@@ -1,6 +1,5 @@
 import { expect, test, vi } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
-import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { advance, useFakeClock } from "../fake-broker.ts";
 import { createRegions, serverError, settle } from "./fake-regions.ts";
 
@@ -200,15 +199,4 @@ test("members of shared subscriptions move without a client id", async () => {
   expect(listReports("DURABLE_LEFT_BEHIND")).toMatchObject([
     { message: expect.stringContaining("A member that is still there") },
   ]);
-});
-
-test("a member reports that it cannot move to a broker without shared subscriptions", async () => {
-  const { a, b, connect, listReports } = createRegions();
-  Object.assign(b.context, { requireFeature: createFeatureCheck(b.context.watch) });
-  const connection = await connect();
-  await connection.subscribeDurable("prices", "audit", vi.fn(), { shared: true });
-  a.isDown = true;
-  await advance(60_000);
-  expect(listReports("MOVE_FAILED")[0]).toMatchObject({ cause: { code: "BROKER_TOO_OLD" } });
-  expect(b.findState(connection.id)).toBeUndefined();
 });

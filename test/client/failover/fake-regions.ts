@@ -32,7 +32,7 @@ class FakeRegion extends FakeBroker {
     const context = {
       ...this.context,
       config,
-      stateStore: { read } as never,
+      stateStore: { ...this.context.stateStore, read } as never,
       ...standby,
       onProblem,
     };

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { createFeatureCheck } from "../../../client/broker/features.ts";
 import { decodeIngress } from "../../../core/message/decode/decode.ts";
 import { aRecord } from "../../support/a-message.ts";
 import { sha256 } from "../../support/hash.ts";
@@ -39,7 +38,6 @@ describe("deduplicationId", () => {
     const [first, second] = await settle(Promise.all(sends));
     expect([second, ...broker.sent.map(readBrokerId)]).toEqual([first, first, first]);
     expect(broker.calls.filter(({ action }) => action.startsWith("Publish"))).toEqual([]);
-    expect(broker.sent[0]?.MessageAttributes?.SpanMQ?.StringValue).toContain('"min":4');
     expect(broker.problemCodes).not.toContain("UNKNOWN_OPTION");
   });
 
@@ -60,13 +58,6 @@ describe("deduplicationId", () => {
     await expect(broker.connection.send("a,b", "a", options)).rejects.toThrow(
       "turned off for queue://b",
     );
-    expect(broker.sent).toEqual([]);
-  });
-
-  test("refuses an older broker", async () => {
-    Object.assign(broker.context, { requireFeature: createFeatureCheck(broker.context.watch) });
-    const send = broker.connection.send("jobs", "a", options);
-    await expect(send).rejects.toMatchObject({ code: "BROKER_TOO_OLD" });
     expect(broker.sent).toEqual([]);
   });
 

@@ -98,11 +98,6 @@ describe("request", () => {
     );
   });
 
-  test("rejects a broker that has no inboxes", async () => {
-    broker.record = { inbox: undefined };
-    await expect(settle(broker.connection.request("q", "a"))).rejects.toThrow("0.2 or later");
-  });
-
   test.for([
     ["q", { timeout: 0 }, "INVALID_ARGUMENT"],
     ["q", { timeout: 2 ** 31 }, "INVALID_ARGUMENT"],

@@ -70,12 +70,9 @@ describe("receipts", () => {
     },
   );
 
-  test.for([
-    { cause: "is of 0.3", features: [], ingress: "up" },
-    { cause: "fails too", features: undefined, ingress: "down" },
-  ] as const)("reports once and catches up if the broker $cause", async ({ features, ingress }) => {
-    const { broker, standby, connection } = connectProtected({ "queue://jobs": {} }, features);
-    standby.ingress = ingress;
+  test("reports once and catches up if the broker fails too", async () => {
+    const { broker, standby, connection } = connectProtected({ "queue://jobs": {} });
+    standby.ingress = "down";
     standby.journal = "down";
     await connection.consume("jobs", () => {});
     for (const body of numbered(5)) {

@@ -4,7 +4,6 @@ import { createConnection } from "../../../client/connection/connection.ts";
 import { createStandbyClient } from "../../../client/standby/standby.ts";
 import type { WatchStandby } from "../../../client/standby/standby-watch.ts";
 import { BrokerWatch } from "../../../client/watch/broker-watch.ts";
-import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { brokerId } from "../../../core/ids.ts";
 import type { StandbyPolicy } from "../../../core/policy/policy.ts";
@@ -30,7 +29,6 @@ export class FakeStandby {
   latencyMs = 0;
   journal: "up" | "down" | "hanging" = "up";
   ingress: "up" | "down" = "up";
-  features: readonly string[] = brokerFeatures;
   table: "up" | "down" | "hanging" = "up";
   promotions: Promotion[] = [];
   config: BrokerConfig;
@@ -73,7 +71,6 @@ export class FakeStandby {
     const getState = () => ({
       version: 0,
       config: this.config,
-      features: this.features,
       promotions: this.promotions,
     });
     const read = async () => {
@@ -123,10 +120,9 @@ export async function failUnlessUp(state: "up" | "down" | "hanging"): Promise<vo
 }
 
 /** A real connection to a fake broker that has a standby. */
-export function connectProtected(policies: Policies, features: readonly string[] = brokerFeatures) {
+export function connectProtected(policies: Policies) {
   const broker = new FakeBroker();
   const standby = new FakeStandby(broker.context.config, policies);
-  standby.features = features;
   const sendSqs = {
     async send(command: never) {
       const output = (await broker.send(command)) as { Successful?: object[] };

@@ -50,7 +50,7 @@ test("copies only the sync parts of a composite, and sync topics", async () => {
   ]);
 });
 
-test("does not delay a copy if the broker's record has no interval, as up to 0.8", async () => {
+test("does not delay a copy if the broker's record has no interval", async () => {
   const { standby, connection } = connectProtected({ "queue://jobs": sync });
   vi.setSystemTime(0);
   await settle(connection.send("jobs", "m"));

@@ -114,7 +114,6 @@ export function connectProducer(network: Pick<SimulatedNetwork, "broker" | "clou
       { read: async () => undefined, list: async () => [] },
       context.onProblem,
     ),
-    requireFeature: () => {},
     bodies: createMemoryBodies(),
     sendSqs: createSqs(async (call) => call()),
     direct: createDirectSender({

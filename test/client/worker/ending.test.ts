@@ -64,10 +64,8 @@ test("a failover subscriber that loses its subscription closes, and does not mov
 
 test("a subscriber continues if it loses its subscription at a broker that it is leaving", async () => {
   const { a, b, connect } = createRegions();
-  const requireFeature = vi.fn<() => void>(() => {
-    throw new Error("the broker is too old");
-  });
-  Object.assign(b.context, { requireFeature });
+  const throttled = Object.assign(new Error("throttled"), { name: "ThrottlingException" });
+  b.beforeWrite = () => Promise.reject(throttled);
   const connection = await connect({ failback: false });
   const worker = await connection.subscribeDurable("news", "audit", () => {}, { shared: true });
   a.isDown = true;
@@ -76,7 +74,7 @@ test("a subscriber continues if it loses its subscription at a broker that it is
   a.refused.push({ consumer: "c1", why: "in use" });
   await advance(35_000);
   expect(worker.health().lastError).toMatchObject({ code: "SUBSCRIPTION_IN_USE" });
-  requireFeature.mockImplementation(() => {});
+  b.beforeWrite = () => {};
   await advance(30_000);
   expect(worker.health()).toMatchObject({ state: "running", healthy: true });
   expect(b.findState(connection.id)?.consumers).toHaveLength(1);
