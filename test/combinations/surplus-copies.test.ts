@@ -72,10 +72,12 @@ async function start(input: object = mutual, depthLagSeconds = 60) {
     async listSurpluses(): Promise<string[]> {
       const { checks } = await admin.doctor({ timeoutMs: 5_000 });
       const standbys = checks.filter(({ kind }) => kind === "standby");
-      expect(new Set(standbys.map(({ result }) => result))).toEqual(new Set(["ok"]));
-      return standbys.flatMap(({ notCovered = [] }) =>
-        notCovered.filter((gap) => gap.includes("--since")),
-      );
+      return standbys.flatMap(({ result, notCovered = [], byDesign = [] }) => {
+        const open = notCovered.filter((gap) => !byDesign.includes(gap));
+        expect(result).toBe(open.length > 0 ? "warning" : "ok");
+        // `withPolicy` protects only one queue.
+        return open.filter((gap) => !gap.endsWith("no standby at us."));
+      });
     },
     /** Guards a quiet result against a standby that had no copies to compare. */
     async expectOpenCopies(count: number): Promise<void> {
@@ -85,7 +87,7 @@ async function start(input: object = mutual, depthLagSeconds = 60) {
   };
 }
 
-test("names a queue that a plain consumer read earlier, and keeps the exit code", async () => {
+test("names a queue that a plain consumer read earlier, and fails under --strict", async () => {
   const world = await start();
   const before = await world.run("doctor", "--strict");
   await world.send(40);
@@ -104,7 +106,7 @@ test("names a queue that a plain consumer read earlier, and keeps the exit code"
     ),
   ]);
   expect(stderr).toContain("Waiting for eu to count its copies of us again");
-  expect([before.code, code]).toEqual([0, 0]);
+  expect([before.code, code]).toEqual([0, 1]);
   // The report changes nothing about what a promotion recovers.
   const { total } = await world.admin.promote({ from: "us", to: "eu", dryRun: true });
   expect(total).toBe(40 + 7 + 9 + 50);
@@ -272,7 +274,7 @@ test("is quiet during a promotion", async () => {
   expect(await world.listSurpluses()).toEqual([]);
 });
 
-test("says that it could not compare the counts, and keeps the exit code", async () => {
+test("says that it could not compare the counts, and fails under --strict", async () => {
   const world = await startWithSurplus();
   const failure = createAwsError("AccessDeniedException", "a policy denies the call");
   const startsAt = Date.now() + 40_000;
@@ -282,7 +284,7 @@ test("says that it could not compare the counts, and keeps the exit code", async
   });
   const { code, stdout } = await world.run("doctor", "--strict");
   expect(stdout).toMatch(/Not covered at us: .* could not be compared .*a policy denies the call/);
-  expect(code).toBe(0);
+  expect(code).toBe(1);
 });
 
 test("is quiet for the summary of a 0.10 standby", async () => {

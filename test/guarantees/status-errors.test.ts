@@ -6,6 +6,7 @@ import { listStatusErrors } from "../../core/broker/health/status-errors.ts";
 import { connectionRows } from "../../core/broker/state/rows.ts";
 import { prepareNetwork } from "../combinations/enforced-account.ts";
 import { watchPermissions } from "../combinations/permissions.ts";
+import { permissivePolicy } from "../support/base-policy.ts";
 import { createMemoryStateStore } from "../support/memory/state-store.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
@@ -26,6 +27,7 @@ const input = {
         { name: "off", to: "eu", autoStart: false },
       ],
       destinationPolicies: [
+        { destination: "queue://unlimited", redeliveryPolicy: permissivePolicy.redeliveryPolicy },
         { destination: "queue://limited", redeliveryPolicy: { maximumRedeliveries: 999 } },
         { destination: "queue://own", deadLetterStrategy: { individualDeadLetterStrategy: {} } },
       ],

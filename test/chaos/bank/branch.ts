@@ -16,6 +16,7 @@ import { collectEffects } from "../../../client/transaction/commit.ts";
 import { identify } from "../../../client/transaction/identity.ts";
 import { toSendBody } from "../../../client/transaction/output.ts";
 import { ConditionError } from "../../../client/transaction/writes.ts";
+import type { BrokerWatch } from "../../../client/watch/broker-watch.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { connectionId } from "../../../core/ids.ts";
 import { encodeProducer } from "../../../core/message/encode/encode.ts";
@@ -93,8 +94,9 @@ export function createBranch(
       },
     };
     const { config } = net.broker(at);
+    const watch = { latest: { config }, refresh: () => undefined } as BrokerWatch;
     const host: TransactionHost = {
-      context: { id: connectionId(at), config, watch: {} as never, onProblem() {} },
+      context: { id: connectionId(at), config, watch, onProblem() {} },
       createStore: () => store,
     };
     const send = (name: string, text: string, options: SendOptions = {}) =>

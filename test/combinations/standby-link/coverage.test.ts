@@ -145,8 +145,8 @@ test("without the key, names an unprotected queue of CDK code and a hidden polic
 
   const { checks, checklist = [] } = await doctor();
   expect(checks.find(({ kind }) => kind === "standby")).toMatchObject({
-    result: "ok",
-    message: expect.stringMatching(/Not covered: .*queue:..refunds/),
+    result: "warning",
+    message: expect.stringContaining("with gaps"),
     notCovered,
   });
   expect(checklist.map(({ subject }) => subject)).not.toContain("consumers");
@@ -165,12 +165,14 @@ test("names a virtual destination that the standby lacks, also once its primary 
   const gap = expect.stringMatching(/^the composite topic:..prices: eu lacks this rule/);
   const listReports = (level: "info" | "warning") =>
     listAnnotations(app, level).filter((text) => text.includes("topic://prices"));
-  expect(listReports("info")).toEqual([expect.stringContaining("its standby eu lacks that rule")]);
-  expect(listReports("warning")).toEqual([]);
+  expect(listReports("warning")).toEqual([
+    expect.stringContaining("its standby eu lacks that rule"),
+  ]);
+  expect(listReports("info")).toEqual([]);
 
   const { checks } = await doctor();
   const check = checks.find(({ kind, broker }) => kind === "standby" && broker === "us");
-  expect(check).toMatchObject({ result: "ok", notCovered: expect.arrayContaining([gap]) });
+  expect(check).toMatchObject({ result: "warning", notCovered: expect.arrayContaining([gap]) });
   const { standbys } = await admin.status();
   expect(standbys.find(({ primary }) => primary === "us")?.notCovered).toContainEqual(gap);
 
