@@ -75,8 +75,7 @@ async function start(input: object = mutual, depthLagSeconds = 60) {
       return standbys.flatMap(({ result, notCovered = [], byDesign = [] }) => {
         const open = notCovered.filter((gap) => !byDesign.includes(gap));
         expect(result).toBe(open.length > 0 ? "warning" : "ok");
-        // `withPolicy` protects only one queue.
-        return open.filter((gap) => !gap.endsWith("no standby at us."));
+        return open.filter((gap) => gap.includes("--since"));
       });
     },
     /** Guards a quiet result against a standby that had no copies to compare. */
