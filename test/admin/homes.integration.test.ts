@@ -12,6 +12,7 @@ import { parseNetwork } from "../../core/config/parse/parse-network.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
+import { withBasePolicy } from "../support/base-policy.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { type SimulatedNetwork, simulate } from "../support/simulator/network.ts";
 import { decide } from "../support/simulator/promotions.ts";
@@ -167,17 +168,23 @@ describe("status and why", () => {
     expect(steps.flatMap(({ causes = [] }) => causes)).toMatchObject([{ code: "no-consumer" }]);
   });
 
-  test("say that a failing message blocks its group", async () => {
-    const { net, listCauses } = await setUp();
-    await consume(net, "a", destination);
-    const rows = connectionRows(net.broker("a").stateStore);
-    for (const row of await rows.list()) {
-      const consumer = row.value.consumers[0]?.id ?? "";
-      const failures = [{ consumer, destination, messageId: "m", deliveryCount: 9, error: "no" }];
-      await rows.write(row.id, { ...row.value, failures }, row);
-    }
-    expect(await listCauses("c")).toEqual(["handler-failing"]);
-  });
+  test.for([
+    ["default", "note handler-failing"],
+    ["permissive", "handler-failing"],
+  ] as const)(
+    "say whether a failing message blocks its group, with the %s policy",
+    async ([base, cause]) => {
+      const { net, listCauses } = await setUp(withBasePolicy(createInput(), base));
+      await consume(net, "a", destination);
+      const rows = connectionRows(net.broker("a").stateStore);
+      for (const row of await rows.list()) {
+        const consumer = row.value.consumers[0]?.id ?? "";
+        const failures = [{ consumer, destination, messageId: "m", deliveryCount: 9, error: "no" }];
+        await rows.write(row.id, { ...row.value, failures }, row);
+      }
+      expect(await listCauses("c")).toEqual([cause]);
+    },
+  );
 
   test("report messages in the queue of another broker, and say where the home is", async () => {
     const { net, admin, listProblems } = await setUp();
@@ -307,7 +314,9 @@ describe("a third broker after a forced promotion", () => {
       destinationPolicies: [{ destination, ...policy, ...more }],
     });
     const brokers = { a: declare({ standby: { broker: "b" } }), b: declare(), c: declare() };
-    const scene = await setUp(networkOf("a <-> b, b <-> c, a <-> c", {}, { brokers }));
+    const scene = await setUp(
+      withBasePolicy(networkOf("a <-> b, b <-> c, a <-> c", {}, { brokers })),
+    );
     const { net } = scene;
     await consume(net, "a", destination);
     net.sendInOrder("c", destination, ["old-0"]);

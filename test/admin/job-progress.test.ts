@@ -5,6 +5,7 @@ import type { DestinationKey } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
 import type { JobRecord, JobState } from "../../core/standby/jobs.ts";
 import { standbyNetwork } from "../core/network/standby/journal-scene.ts";
+import { withBasePolicy } from "../support/base-policy.ts";
 import { createFakeBroker } from "./fake-broker.ts";
 
 const request = { job: "promote", id: "job-1", from: brokerId("us") } as const;
@@ -20,7 +21,7 @@ afterEach(() => {
 
 /** Waits for a job that finds no message for ten minutes. */
 async function waitForScan(phase: JobRecord["phase"], getState: (minute: number) => JobState) {
-  const standby = createFakeBroker(standbyNetwork(), "eu", () => ({}));
+  const standby = createFakeBroker(withBasePolicy(standbyNetwork()), "eu", () => ({}));
   const rows = jobRows(standby.stateStore);
   const waits = new Set<string | undefined>();
   const outcome = runJob(standby, request, {
@@ -69,7 +70,7 @@ test("times out if the scan stands still", async () => {
 
 /** Starts a promotion whose row the caller cannot write. The standby function writes it later. */
 async function promoteWithWriteError(name: string) {
-  const standby = createFakeBroker(standbyNetwork(), "eu", () => ({}));
+  const standby = createFakeBroker(withBasePolicy(standbyNetwork()), "eu", () => ({}));
   const write = () => Promise.reject(Object.assign(new Error("no write"), { name }));
   const stateStore = { ...standby.stateStore, write };
   const outcome = runJob({ ...standby, stateStore }, request, {}).catch((error) => error);

@@ -30,6 +30,12 @@ test.for([
       unreachable: [aFailure("us", "User is not authorized")],
     },
   ],
+  [
+    "a broker that is too old",
+    {
+      unreachable: [aFailure("us", "broker us of network n is too old for this version of SpanMQ")],
+    },
+  ],
   ["a throttled broker", { unreachable: [{ ...aFailure("us"), slow: true }] }],
 ] as const)("reports no outage for %s", ([, readings]) => {
   expect(summarize(readings)).toBe("");

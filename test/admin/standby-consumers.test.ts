@@ -47,7 +47,11 @@ describe("the suggestion to prefer local consumers", () => {
     ["only the standby has one", false, [remote]],
     ["the link only includes the queue statically", false, [local, { ...remote, isStatic: true }]],
   ])("from doctor, if %s: %s", async ([, isSuggested, candidates]) => {
-    const us = createFakeBroker(aNetwork({ standby: "async" }), "us", () => ({}));
+    const us = createFakeBroker(
+      aNetwork({ standby: "async", decreaseNetworkConsumerPriority: false }),
+      "us",
+      () => ({}),
+    );
     await viewRows(us.stateStore).write(orders, { candidates } as never, undefined);
     const { result, message } = await checkProtection(us, brokerId("eu"), []);
     expect([result, advice.test(message)]).toEqual(["ok", isSuggested]);

@@ -81,6 +81,7 @@ it.for([
   ["connect ECONNREFUSED 127.0.0.1:1", "is down"],
   ["User is not authorized to perform: dynamodb:GetItem", "credentials"],
   ["no broker b of network test in eu-west-1", "Deploy"],
+  ["broker b of network test is too old for this version of SpanMQ", "Upgrade"],
 ] as const)("why fits its advice to the error '%s'", async ([error, advice]) => {
   const network = await openNetwork(await simulate(networkOf(pair), { maxStepsAtOnce: 10_000 }));
   const open = (name: string) =>
