@@ -1,8 +1,6 @@
 import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { checkInteger } from "../../client/internal.ts";
 import { viewRows } from "../../core/broker/state/rows.ts";
-import type { BrokerConfig } from "../../core/config/broker-config.ts";
-import { checkDeployedTopicFeeds } from "../../core/config/deployment/topic-feeds.ts";
 import { listDirectQueueKeys } from "../../core/config/direct.ts";
 import { listProducerQueues } from "../../core/config/entry-queues.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
@@ -147,7 +145,6 @@ export async function readStatus(
       unreachable,
       checkedAt,
     ),
-    ...standbyReports.flatMap(({ config }) => warnOfSharedFeed(config)),
   ];
   const problems = findings
     .map((finding) => attributeToOutage(finding, outages, network.name))
@@ -265,15 +262,6 @@ function toProblem({ broker, message, fix }: FlowCause): Problem {
     message: `${message} ${fix}`,
     command: ["doctor"],
   };
-}
-
-function warnOfSharedFeed(config: BrokerConfig): readonly Problem[] {
-  const text = checkDeployedTopicFeeds(config);
-  if (text === undefined) return [];
-  const { broker } = config;
-  return [
-    { kind: "broker", broker, severity: "warning", message: `${text}.`, command: ["doctor"] },
-  ];
 }
 
 function listBacklogs({ status: { broker }, queues }: BrokerReport): readonly Backlog[] {

@@ -38,13 +38,6 @@ export function getDeliveryLimit(
     : maximumRedeliveries + 1;
 }
 
-/** Without a redelivery policy, no consumer counts a destination's failures. */
-export function hasRedeliveryPolicy(config: BrokerConfig, destination: Destination): boolean {
-  return (
-    resolvePolicy(config.destinationPolicies ?? [], destination).redeliveryPolicy !== undefined
-  );
-}
-
 /** Returns how long a message that keeps failing waits for its retries, or 0 if they have no limit. */
 export function sumRedeliveryDelaysMs(
   policies: readonly StoredPolicy[],

@@ -28,10 +28,7 @@ export class FifoResources extends Construct {
   readonly ingress: Queue;
   /** Holds messages that repeatedly crash a handler. SQS redrives FIFO queues only to FIFO. */
   readonly deadLetters: Queue;
-  /**
-   * The feed that FIFO topics share if they have none of their own. It also keeps the messages that
-   * it held before an upgrade.
-   */
+  /** The feed that FIFO topics shared in earlier releases. It keeps their messages in an upgrade. */
   feed: Queue | undefined;
   readonly #props: FifoResourcesProps;
 

@@ -16,7 +16,7 @@ export interface DeclaredTopicProps extends EntryContext {
   readonly network: string;
   readonly local: LocalAddresses;
   /** The broker's dead-letter queue, which receives what SNS cannot deliver to a function. */
-  readonly deadLetters?: IQueue;
+  readonly deadLetters: IQueue;
   /** Registers a consumer that does not use the SpanMQ client. */
   readonly declareConsumer: (consumer: DeclaredConsumer) => void;
 }

@@ -80,7 +80,7 @@ function getScope(stack: Stack): Construct {
   const scope = new Construct(stack, scopeId);
   omitFromFullStack({
     scope,
-    noticeId: "spanmq:stalled-alarms",
+    warningId: "spanmq:stalled-alarms",
     describe: (names) => `these queues have no Stalled alarm: ${names.join(", ")}`,
     goFirst: true,
   });

@@ -30,12 +30,12 @@ export function readSource(scope: IConstruct, { conditions }: PolicyStatement): 
 /**
  * Whether synthesis can tell that `sources` includes the source.
  *
- * @param bucketOwner If set, only this account's buckets are admitted by their ARN.
+ * @param bucketOwner Only this account's buckets are admitted by their ARN.
  */
 export function isAdmitted(
   sources: readonly string[],
   { path, account, bucket }: NamedSource,
-  bucketOwner: string | undefined,
+  bucketOwner: string,
 ): boolean {
   if (account !== undefined && sources.includes(account)) return true;
   if (bucket && areDifferent(bucketOwner, account)) return false;

@@ -54,7 +54,7 @@ export interface GatewayServiceProps {
   readonly topics?: readonly string[];
   /**
    * As `--failover`. Set it only if clients list another broker's gateway.
-   * @default - false, with a notice if the broker has or is a standby
+   * @default - false, with a warning if the broker has or is a standby
    */
   readonly failover?: boolean;
   /** As `--limit`. The limits apply to each task. @default - the command's defaults */

@@ -98,13 +98,16 @@ function reportHiddenResource({ broker, name, resource }: ExistingDestination): 
   );
 }
 
-/** Gives the network file's warning as a notice, so that `cdk synth --strict` still passes. */
+/** Gives the warning that the same entry would get in the network file. */
 function reportUnprotectedProducers(
   { resource }: ExistingDestination,
   broker: BrokerDefinition,
 ): void {
   for (const warning of findExistingQueues(broker))
-    Annotations.of(resource).addInfoV2(`spanmq:${warning.warning}`, describeConfigWarning(warning));
+    Annotations.of(resource).addWarningV2(
+      `spanmq:${warning.warning}`,
+      describeConfigWarning(warning),
+    );
 }
 
 /** Without `env`, each broker's stack puts its own region into a named topic's ARN. */
@@ -115,7 +118,7 @@ function reportUnplacedTopic(
 ): void {
   if (!Token.isUnresolved(resource.env.region)) return;
   if (brokers.every((other) => other.region === region)) return;
-  Annotations.of(resource).addInfoV2(
+  Annotations.of(resource).addWarningV2(
     "spanmq:existing-without-env",
     `Brokers in other regions cannot receive from topic ${name} of broker ${id}, because its ` +
       `stack names no region. Set the stack's env to the broker's account and ${region}`,

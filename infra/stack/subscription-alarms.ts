@@ -15,7 +15,7 @@ export function watchSubscriptions(
   const scope = new Construct(stack, "SpanMQSubscriptions");
   omitFromFullStack({
     scope,
-    noticeId: "spanmq:subscription-alarms",
+    warningId: "spanmq:subscription-alarms",
     describe: (names) => `these subscription queues have no Waiting alarm: ${names.join(", ")}`,
   });
   return subscriptions.flatMap(

@@ -7,7 +7,6 @@ import { testLink } from "../../admin/doctor/link.ts";
 import { checkFifoInbound } from "../../admin/doctor/peer-queue.ts";
 import { isAdmittedByPolicy } from "../../admin/doctor/resource-policy.ts";
 import { checkLinkSubscriptions } from "../../admin/doctor/topics.ts";
-import { readStatus } from "../../admin/status/status.ts";
 import { createLambdaClients } from "../../aws/clients/management-clients.ts";
 import {
   destinationRows,
@@ -78,28 +77,6 @@ test("reads ten topics at a time, within SNS's rate for listings", async () => {
   await vi.advanceTimersByTimeAsync(5_000);
   expect(starts).toHaveLength(50);
   expect((await finding).message).toContain("(50)");
-});
-
-test.for([
-  { count: 2, hasTopicFeeds: true, remedy: undefined },
-  { count: 2, hasTopicFeeds: false, remedy: "Deploy this release" },
-  { count: 150, hasTopicFeeds: false, remedy: "move some destinations" },
-])("doctor and status advise $remedy for $count FIFO topics", async (row) => {
-  const topics = Array.from({ length: row.count }, (_, index) => `t${index}.fifo`);
-  const brokers = { a: { region, topics }, b: { region } };
-  const fake = createFakeBroker({ ...input, brokers }, "a", () => ({}));
-  const { hasTopicFeeds: _, ...config } = fake.config;
-  const broker = {
-    ...fake,
-    config: row.hasTopicFeeds ? { ...config, hasTopicFeeds: true as const } : config,
-    setup: { ...fake.setup, endpoints: { lambda: unusedEndpoint } },
-  };
-  const { checks } = await runDoctor(toNetwork([broker]), { timeoutMs: 1 });
-  const { problems } = await readStatus(toNetwork([broker]));
-  const messages = [...checks, ...problems].map(({ message }) => message);
-  expect(messages.filter((message) => message.includes("FIFO topics"))).toEqual(
-    row.remedy ? Array(2).fill(expect.stringContaining(row.remedy)) : [],
-  );
 });
 
 test.each<[Partial<LinkRecord>, string, string]>([

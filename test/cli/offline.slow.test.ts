@@ -238,10 +238,13 @@ test("check rejects a network that exceeds the stack limits and names the remedy
   });
 });
 
-test("check warns about FIFO topics that must share a feed queue", async () => {
+test("check rejects a broker without room for the feed queues of its FIFO topics", async () => {
   const topics = Array.from({ length: 150 }, (_, index) => `t${index}.fifo`);
   const brokers = { ...network.brokers, us: { ...network.brokers.us, topics } };
   const file = { ...network, brokers, links: ["us -> eu"] };
-  const { stderr } = await runCli(["check"], { cwd: createDirectory({ "network.jsonc": file }) });
-  expect(stderr).toContain("warning (shared-fifo-feed): brokers.us");
+  const cwd = createDirectory({ "network.jsonc": file });
+  expect(await runCli(["check"], { cwd })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("each of its 150 FIFO topics needs its own feed queue"),
+  });
 });

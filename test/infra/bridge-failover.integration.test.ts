@@ -28,7 +28,7 @@ const automatic = { promoteAfter: Duration.minutes(3), referenceRegion: "us-west
 test.for([
   { options: { automatic }, reported: ["declared", "added", "topic", "imported", "existing"] },
   { options: {}, reported: [] },
-])("notes the bridges that an automatic failover would stop: $reported", (row) => {
+])("refuses the bridges that an automatic failover would stop: $reported", (row) => {
   const app = anApp();
   const eu = new Stack(app, "App", { env: { region: "eu-west-1", account: usAccount } });
   const failover = new RegionFailover(eu, "FromUs", {
@@ -47,25 +47,24 @@ test.for([
       removed,
       qualityOfServiceMode: "DUPLICATES_OK",
     });
-  const bridges = [
-    addBridge("declared", us.queue("orders").resource),
-    addBridge("added", us.queue("added").resource),
-    addBridge("topic", us.topic("prices").resource),
-    addBridge("imported", Queue.fromQueueArn(us, "Imported", toArn("spanmq-shop-us-q-orders"))),
-    addBridge("existing", Queue.fromQueueArn(us, "Existing", toArn("legacy"))),
-    addBridge("removed", us.queue("orders").resource, true),
-    addBridge("exempt", us.queue("exempt").resource),
-    addBridge("unrelated", new Queue(us, "Own", { visibilityTimeout: Duration.minutes(5) })),
-  ];
+  addBridge("declared", us.queue("orders").resource);
+  addBridge("added", us.queue("added").resource);
+  addBridge("topic", us.topic("prices").resource);
+  addBridge("imported", Queue.fromQueueArn(us, "Imported", toArn("spanmq-shop-us-q-orders")));
+  addBridge("existing", Queue.fromQueueArn(us, "Existing", toArn("legacy")));
+  addBridge("removed", us.queue("orders").resource, true);
+  addBridge("exempt", us.queue("exempt").resource);
+  addBridge("unrelated", new Queue(us, "Own", { visibilityTimeout: Duration.minutes(5) }));
+  new JmsBridge(eu, "Namesake", {
+    name: "namesake",
+    source: Queue.fromQueueArn(eu, "Legacy", toArn("legacy").replace("us-east-1", "eu-west-1")),
+    target: new Queue(eu, "Target"),
+    qualityOfServiceMode: "DUPLICATES_OK",
+  });
 
-  expect(failover.node.validate()).toEqual([]);
-  const annotations = bridges
-    .flatMap(({ node }) => node.metadata)
-    .filter(({ data }) => String(data).includes("failover"));
-  expect(annotations).toMatchObject(
-    row.reported.map((name) => ({
-      type: "aws:cdk:info",
-      data: expect.stringMatching(`bridge ${name} runs only at us.*separate queue`),
-    })),
+  expect(failover.node.validate()).toEqual(
+    row.reported.map((name) =>
+      expect.stringMatching(`cannot be automatic: bridge ${name} runs only at us.*separate queue`),
+    ),
   );
 });

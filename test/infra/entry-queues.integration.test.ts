@@ -33,7 +33,8 @@ function createNetwork(deployment: object = {}) {
     "plain",
   ];
   const topics = [{ name: "prices", entry: true }];
-  return readNetwork({ network: "shop", brokers: { us: { ...env, queues, topics, deployment } } });
+  const brokers = { us: { ...env, queues, topics, deployment } };
+  return readNetwork({ network: "shop", bestEffortFifoQueues: ["jobs.fifo"], brokers });
 }
 
 function addRule(stack: Stack, queue: IQueue): void {
@@ -57,10 +58,10 @@ function addSources(stack: Stack, us: Broker | BrokerStack): void {
   }
 }
 
-function listAnnotations(stack: Stack, level: "warning" | "info", id: string): string[] {
+function listWarnings(stack: Stack, id: string): string[] {
   const { messages } = (stack.node.root as App).synth().getStackArtifact(stack.artifactId);
   return messages
-    .filter((message) => message.level === level)
+    .filter((message) => message.level === "warning")
     .map(({ entry }) => String(entry.data))
     .filter((text) => text.includes(id));
 }
@@ -112,7 +113,13 @@ describe.each([false, true])("with a customer key: %s", (hasKey) => {
       {
         Principal: { Service: expect.arrayContaining(["sns.af-south-1.amazonaws.com"]) },
         Condition: {
-          ArnLike: { "aws:SourceArn": [bucketArn, topicPattern, `arn:aws:sns:*:${euAccount}:*`] },
+          ArnLike: { "aws:SourceArn": [topicPattern, `arn:aws:sns:*:${euAccount}:*`] },
+        },
+      },
+      {
+        Condition: {
+          ArnLike: { "aws:SourceArn": [bucketArn] },
+          StringEquals: { "aws:SourceAccount": usAccount },
         },
       },
       { Condition: { ArnLike: { "aws:PrincipalArn": [`arn:aws:iam::${euAccount}:role/*`] } } },
@@ -140,19 +147,19 @@ describe.each([false, true])("with a customer key: %s", (hasKey) => {
       ]);
     }
     for (const stack of [us, team]) {
-      expect(listAnnotations(stack, "warning", "spanmq:entry-source")).toHaveLength(0);
-      expect(listAnnotations(stack, "warning", "spanmq:entry-key")).toHaveLength(hasKey ? 3 : 0);
+      expect(listWarnings(stack, "spanmq:entry-source")).toHaveLength(0);
+      expect(listWarnings(stack, "spanmq:entry-key")).toHaveLength(hasKey ? 3 : 0);
     }
   });
 
   test("warns that another account's rule sends with its role", () => {
-    expect(listAnnotations(us, "warning", "spanmq:entry-rule")).toEqual([
+    expect(listWarnings(us, "spanmq:entry-rule")).toEqual([
       expect.stringContaining(toRuleArn(euAccount)),
     ]);
   });
 
   test("points to entry where a service targets a queue's resource", () => {
-    const hints = listAnnotations(us, "info", "use-entry");
+    const hints = listWarnings(us, "use-entry");
     expect(hints.map((hint) => /queue (\w+),/.exec(hint)?.[1])).toEqual(["ruled", "timed"]);
   });
 
@@ -169,7 +176,7 @@ test.each([
   const us = Broker.fromNetwork(stack, "Us", { network: createNetwork(), broker: "us" });
   const bucket = Bucket.fromBucketArn(stack, "Bucket", `arn:aws:s3:::${name}`);
   bucket.addObjectCreatedNotification(new SqsDestination(us.queue("partner").entry));
-  expect(listAnnotations(stack, "warning", "spanmq:entry-source")).toHaveLength(warnings);
+  expect(listWarnings(stack, "spanmq:entry-source")).toHaveLength(warnings);
 });
 
 test.each([
@@ -181,7 +188,7 @@ test.each([
   const us = Broker.fromNetwork(stack, "Us", { network: createNetwork(), broker: "us" });
   const topic = Topic.fromTopicArn(stack, "Topic", `arn:aws:sns:${region}:${usAccount}:news-1`);
   topic.addSubscription(new SqsSubscription(us.queue(name).entry));
-  expect(listAnnotations(stack, "warning", "opt-in region")).toHaveLength(warnings);
+  expect(listWarnings(stack, "opt-in region")).toHaveLength(warnings);
 });
 
 test.each([
@@ -190,7 +197,7 @@ test.each([
 ])("asks to declare an entry for %s only if it has none", (name, asks) => {
   const us = new BrokerStack(anApp(), "Us", { network: createNetwork(), broker: "us" });
   addRule(us, us.queue(name).resource);
-  const hints = listAnnotations(us, "info", "use-entry");
+  const hints = listWarnings(us, "use-entry");
   expect(hints.map((hint) => hint.includes("Declare"))).toEqual([asks]);
 });
 
@@ -198,11 +205,11 @@ describe("checks a source at synthesis", () => {
   type Entries = (name: string) => IQueue;
   const far = { ...env, region: "eu-west-1" };
 
-  /** Returns the warnings and notices about entry queues, with the sources in their own stack. */
-  function synthesise(add: (stack: Stack, entry: Entries) => unknown, sourceEnv = env, rest = {}) {
+  /** Returns the warnings about entry queues, with the sources in their own stack. */
+  function synthesise(add: (stack: Stack, entry: Entries) => unknown, sourceEnv = env) {
     const app = anApp();
     app.node.setContext("@aws-cdk/core:defaultCrossStackReferences", "weak");
-    const network = createNetwork(rest);
+    const network = createNetwork();
     const us = new BrokerStack(app, "Us", { network, broker: "us" });
     const sources = new Stack(app, "Sources", { env: sourceEnv });
     add(sources, (name) => us.queue(name).entry);
@@ -239,31 +246,28 @@ describe("checks a source at synthesis", () => {
       what: "a bucket in another region",
       add: addBucket("uploads"),
       at: far,
-      says: /^info.*eu-west-1/,
+      says: "in eu-west-1",
     },
+    { what: "a bucket that feeds FIFO", add: addBucket("jobs.fifo"), says: "S3 cannot" },
+    { what: "a standard topic that feeds FIFO", add: addTopic("jobs.fifo"), says: "a FIFO topic" },
+    { what: "a rule without a group", add: addBareRule("jobs.fifo"), says: "messageGroupId" },
+  ])("refuses $what", ({ add, at, says }) => {
+    expect(() => synthesise(add, at)).toThrow(says);
+  });
+
+  test.for([
     {
       what: "an imported bucket that seems to be in another region",
       add: (stack: Stack, entry: Entries) =>
         notify(Bucket.fromBucketName(stack, "Bucket", "media"), entry("uploads")),
       at: far,
-      says: /^info.*eu-west-1/,
+      says: /^warning.*eu-west-1/,
     },
     {
       what: "a schedule in another region",
       add: (stack: Stack, entry: Entries) => addSchedule(stack, entry("uploads")),
       at: far,
-      says: /^info.*eu-west-1/,
-    },
-    { what: "a bucket that feeds FIFO", add: addBucket("jobs.fifo"), says: /^info.*S3 cannot/ },
-    {
-      what: "a standard topic that feeds FIFO",
-      add: addTopic("jobs.fifo"),
-      says: /^info.*FIFO topic/,
-    },
-    {
-      what: "a rule without a group",
-      add: addBareRule("jobs.fifo"),
-      says: /^info.*messageGroupId/,
+      says: /^warning.*eu-west-1/,
     },
     {
       what: "an unlisted bucket",
@@ -289,60 +293,51 @@ describe("checks a source at synthesis", () => {
       add: (stack: Stack, entry: Entries) => addRule(stack, entry("jobs.fifo")),
     },
   ])("accepts $what", ({ add, at }) => {
-    expect(synthesise(add, at, { restrictEntryBuckets: true })).toEqual([]);
+    expect(synthesise(add, at)).toEqual([]);
   });
 
-  test.for([
-    { account: euAccount, restrictEntryBuckets: true, warnings: 0 },
-    { account: strangerAccount, restrictEntryBuckets: false, warnings: 0 },
-    { account: strangerAccount, restrictEntryBuckets: true, warnings: 1 },
-  ])("a listed bucket of %j", ({ account, restrictEntryBuckets, warnings }) => {
+  function addListedBucket(account: string, isImported = false): Stack {
     const stack = new Stack(anApp(), "Team", { env: { ...env, account } });
-    const network = createNetwork({ restrictEntryBuckets });
-    const us = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
-    notify(new Bucket(stack, "Bucket", { bucketName: "partner" }), us.queue("partner").entry);
-    expect(listAnnotations(stack, "warning", "needs that account")).toHaveLength(warnings);
+    const us = Broker.fromNetwork(stack, "Us", { network: createNetwork(), broker: "us" });
+    const bucket = isImported
+      ? Bucket.fromBucketName(stack, "Bucket", "partner")
+      : new Bucket(stack, "Bucket", { bucketName: "partner" });
+    notify(bucket, us.queue("partner").entry);
+    return stack;
+  }
+
+  test("refuses another account's bucket until entrySources has that account", () => {
+    expect(() => addListedBucket(strangerAccount)).toThrow(
+      `add "${strangerAccount}" to "entrySources" at broker us`,
+    );
+    expect(listWarnings(addListedBucket(euAccount), "entry queue")).toEqual([]);
+  });
+
+  test("only warns of an imported bucket that seems to be another account's", () => {
+    const stack = addListedBucket(strangerAccount, true);
+    expect(listWarnings(stack, "needs that account")).toHaveLength(1);
   });
 });
 
-test.for([
-  { restrictEntryBuckets: true, admitted: [usAccount, euAccount] },
-  { restrictEntryBuckets: false, admitted: [usAccount, euAccount, strangerAccount] },
-])(
-  "with restrictEntryBuckets: $restrictEntryBuckets, a listed name admits the owners $admitted",
-  ({ restrictEntryBuckets, admitted }) => {
-    const network = createNetwork({ restrictEntryBuckets });
-    const template = resolveTemplate(new BrokerStack(anApp(), "Us", { network, broker: "us" }));
-    const resource = `arn:aws:sqs:us-east-1:${usAccount}:spanmq-shop-us-in-partner`;
-    const request = {
-      caller: { service: "s3.amazonaws.com" },
-      action: "sqs:SendMessage",
-      resource,
-      owner: usAccount,
-    };
-    const admits = (account: string, arn = bucketArn) =>
-      evaluateRequest(
-        { ...request, context: { "aws:SourceArn": arn, "aws:SourceAccount": account } },
-        [],
-        template.resourcePolicy(resource),
-      ) === "allowed";
-    expect([usAccount, euAccount, strangerAccount].filter((account) => admits(account))).toEqual(
-      admitted,
-    );
-    expect(admits(usAccount, "arn:aws:s3:::other")).toBe(false);
-  },
-);
-
-test.for([
-  { deployment: {}, notices: 1 },
-  { deployment: { restrictEntryBuckets: true }, notices: 0 },
-])("the edition names a bucket whose owner nobody has confirmed: %j", ({ deployment, notices }) => {
-  const queues = [{ name: "partner", entry: true, entrySources: [bucketArn] }];
-  const brokers = { us: { ...env, queues } };
-  const network = readNetwork({ network: "shop", edition: 2026, brokers, deployment });
-  const stack = new BrokerStack(anApp(), "Us", { network, broker: "us" });
-  expect(listAnnotations(stack, "info", bucketArn)).toHaveLength(notices);
-  expect(listAnnotations(stack, "warning", bucketArn)).toEqual([]);
+test("a listed bucket's name admits only the broker's account and the listed ones", () => {
+  const network = createNetwork();
+  const template = resolveTemplate(new BrokerStack(anApp(), "Us", { network, broker: "us" }));
+  const resource = `arn:aws:sqs:us-east-1:${usAccount}:spanmq-shop-us-in-partner`;
+  const request = {
+    caller: { service: "s3.amazonaws.com" },
+    action: "sqs:SendMessage",
+    resource,
+    owner: usAccount,
+  };
+  const admits = (account: string, arn = bucketArn) =>
+    evaluateRequest(
+      { ...request, context: { "aws:SourceArn": arn, "aws:SourceAccount": account } },
+      [],
+      template.resourcePolicy(resource),
+    ) === "allowed";
+  const owners = [usAccount, euAccount, strangerAccount];
+  expect(owners.filter((account) => admits(account))).toEqual([usAccount, euAccount]);
+  expect(admits(usAccount, "arn:aws:s3:::other")).toBe(false);
 });
 
 test("a worker in the entry's stack reads the bucket by name, without a cycle", () => {

@@ -25,6 +25,7 @@ test.for<[object, string]>([
     { certificate: { certificateArn: "arn:aws:acm:eu-west-1:1:certificate/1" } },
     "not in eu-west-1",
   ],
+  [{ atomicCommit: false }, "atomicCommit cannot be used"],
   [{ drainTimeout: 20 }, "needs a Duration as `drainTimeout`"],
   [{ drainTimeout: Duration.seconds(0) }, "at least 1 millisecond"],
   [{ transactionTable: "once" }, "needs an AuditTable as `transactionTable`"],
@@ -43,13 +44,10 @@ test.for<[string, object]>([
   expect(() => build(overrides)).not.toThrow();
 });
 
-test("reports an unknown prop, and the topics that the broker lacks", () => {
+test("reports the topics that the broker lacks", () => {
   const stack = build(
-    { atomicCommit: false, topics: ["prices", "rates", "bids", "news.>"], fifo: ["topic://bids"] },
+    { topics: ["prices", "rates", "bids", "news.>"], fifo: ["topic://bids"] },
     { topics: ["prices", "bids"], autoCreateDestinations: [] },
-  );
-  expect(listAnnotations(stack, "info")).toContainEqual(
-    expect.stringContaining("atomicCommit is ignored"),
   );
   expect(listAnnotations(stack, "warning")).toEqual([
     expect.stringContaining("topic://rates, topic://bids.fifo in `topics`"),

@@ -55,7 +55,7 @@ test.for<[string, "us" | "eu" | "neither", Overrides, string[]]>([
   ["a choice against `failover`", "us", { failover: false }, []],
   ["no standby", "neither", {}, []],
   ["no standby, and another region's users", "neither", europeanUsers, []],
-])("gives only notices about a failover: %s", ([, primary, overrides, notices]) => {
+])("warns of what hinders a failover: %s", ([, primary, overrides, warnings]) => {
   const protect = (broker: string, standby: string) => ({
     destinationPolicies:
       broker === primary ? [{ destination: "queue://orders.>", standby: { broker: standby } }] : [],
@@ -66,16 +66,8 @@ test.for<[string, "us" | "eu" | "neither", Overrides, string[]]>([
   };
   const input = { network: "orders", brokers, links: ["us <-> eu"] };
   const { stack } = addGatewayStack(anApp(), parseNetworkOrThrow(input, usAccount), overrides);
-  expect(listAnnotations(stack, "info")).toEqual(
-    notices.map((text) => expect.stringContaining(text)),
-  );
-  expect(listAnnotations(stack, "warning")).toEqual([]);
-});
-
-test("reports a prop that it does not know", () => {
-  const { stack } = buildGateway({ desiredCont: 3 } as Overrides);
-  expect(listAnnotations(stack, "info")).toContainEqual(
-    expect.stringContaining("desiredCont is ignored, because the props are broker, vpc"),
+  expect(listAnnotations(stack, "warning")).toEqual(
+    warnings.map((text) => expect.stringContaining(text)),
   );
 });
 
@@ -88,6 +80,7 @@ test("warns about a topic that its broker can neither find nor create", () => {
 });
 
 test.for<[object, string]>([
+  [{ desiredCont: 3 }, "desiredCont cannot be used, because the props are broker, vpc"],
   [{ vpc: undefined }, "needs `vpc`"],
   [{ certificate: { certificateArn: europeanCertificate } }, "in us-east-1, not in eu-west-1"],
   [{ topics: ["queue://orders"] }, "needs topics in `topics`, not queue://orders"],

@@ -273,19 +273,16 @@ test("admits an allowed application on the OpenWire port, and names the load bal
 });
 
 test("passes options that the command accepts, and grants what they imply", () => {
-  const { container, policy } = synthesise(
-    {
-      destinations: ["bills", "audit"],
-      fifo: ["bills"],
-      topics: ["rates"],
-      failover: true,
-      deferDeletes: true,
-      limits: { maxConnections: 50 },
-      drainTimeout: Duration.minutes(1),
-      nodeImage: ContainerImage.fromRegistry("example/node"),
-    },
-    { deployment: { restrictConsumers: true } },
-  );
+  const { container, policy } = synthesise({
+    destinations: ["bills", "audit"],
+    fifo: ["bills"],
+    topics: ["rates"],
+    failover: true,
+    deferDeletes: true,
+    limits: { maxConnections: 50 },
+    drainTimeout: Duration.minutes(1),
+    nodeImage: ContainerImage.fromRegistry("example/node"),
+  });
   const command = createProgram().commands.find((each) => each.name() === "gateway");
   expect(command?.parseOptions(container.Command.slice(1)).unknown).toEqual([]);
   expect(command?.opts()).toMatchObject({
@@ -395,7 +392,7 @@ describe("replaces its tasks only for a setting that a running consumer cannot f
   const arn = `arn:aws:sqs:us-east-1:${usAccount}:orders`;
 
   test.for<[string, object, boolean]>([
-    ["replayWhenNoConsumers", withQueue({ replayWhenNoConsumers: true }), false],
+    ["replayWhenNoConsumers", withQueue({ replayWhenNoConsumers: false }), false],
     ["messageGroups", withQueue({ messageGroups: true }), true],
     ["an exclusive consumer", withQueue({ allConsumersExclusiveByDefault: true }), true],
     ["a home", withQueue({ destination: "queue://bills.fifo", home: "us" }), true],

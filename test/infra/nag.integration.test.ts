@@ -14,6 +14,7 @@ vi.stubEnv("CDK_DEFAULT_ACCOUNT", undefined);
 
 const fifoNetwork: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["orders.fifo"],
   brokers: {
     a: { region: "us-east-1", queues: ["orders.fifo"], topics: ["prices.fifo"] },
     b: { region: "eu-west-1" },

@@ -318,18 +318,18 @@ describe("the JmsBridge construct", () => {
     expect(listNagFindings(app)).toEqual([]);
   });
 
-  test("a bridge passes headerEncoding to its function", () => {
-    const { shop } = anAppWith((stack) => {
-      const ends = { source: new Queue(stack, "In"), target: new Topic(stack, "Out") };
-      return new JmsBridge(stack, "Archive", {
-        name: "archive",
-        ...ends,
-        qualityOfServiceMode: "DUPLICATES_OK",
-        headerEncoding: "json",
-      });
-    });
-    expect(JSON.stringify(shop.ofType("AWS::Lambda::Function"))).toMatch(/headerEncoding\W+json/);
-  });
+  test.for([{ headerEncoding: "json" }, { legacyMetrics: false }])(
+    "refuses the unknown prop %j",
+    (prop) => {
+      const build = () =>
+        anAppWith((stack) => {
+          const ends = { source: new Queue(stack, "In"), target: new Topic(stack, "Out") };
+          const props = { name: "archive", qualityOfServiceMode: "DUPLICATES_OK" } as const;
+          return new JmsBridge(stack, "Archive", { ...props, ...ends, ...(prop as object) });
+        });
+      expect(build).toThrow(`${Object.keys(prop)}: no such key`);
+    },
+  );
 
   test("may use the KMS keys of its source and target", () => {
     const keyOf = (name: string) => `arn:aws:kms:us-east-1:${usAccount}:key/${name}`;

@@ -26,6 +26,7 @@ describe("in the network file", () => {
   const atEu = (destination: string) => ({ broker: "eu", destination });
   const network: NetworkInput = {
     network: "net",
+    bestEffortFifoQueues: ["a.fifo", "b.fifo"],
     brokers: {
       us: { region: "us-east-1", account: usAccount },
       eu: { region: "eu-west-1", account: euAccount },

@@ -18,6 +18,7 @@ import { getSharedTemplate } from "../shared-stacks.ts";
 function createNetwork(us: object, eu: object = {}, connector: object = {}): NetworkInput {
   return {
     network: "net",
+    bestEffortFifoQueues: [">"],
     brokers: {
       us: {
         ...{ region: "us-east-1", account: usAccount, ...us },

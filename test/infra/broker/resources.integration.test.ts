@@ -19,7 +19,8 @@ function findFunction(name: string) {
 describe("every broker's template", () => {
   test("C08: every event source mapping reports which records of a batch failed", () => {
     const mappings = ofType("AWS::Lambda::EventSourceMapping");
-    expect(mappings).toHaveLength(2 + 2 + 2 + 2); // control, ingress, feed and one inbound each
+    // Each has control, ingress, feed and one inbound. The plain consumer adds an exhausted queue.
+    expect(mappings).toHaveLength(2 + 2 + 2 + 2 + 1);
     for (const { properties } of mappings) {
       expect(properties).toMatchObject({
         BatchSize: 10,
@@ -48,11 +49,17 @@ describe("every broker's template", () => {
     }
   });
 
-  test("only event source queues have a redrive policy", () => {
+  test("only event source queues and those of plain consumers have a redrive policy", () => {
     const fed = ofType("AWS::Lambda::EventSourceMapping").map(({ properties }) =>
       properties.EventSourceArn.split(":").at(-1),
     );
+    const plain = eu.named("AWS::SQS::Queue", "QueueName", "spanmq-orders-eu-q-plain-orders");
+    expect(plain.properties.RedrivePolicy).toEqual({
+      maxReceiveCount: 6,
+      deadLetterTargetArn: expect.stringContaining("-sys-exhausted-"),
+    });
     for (const { properties } of ofType("AWS::SQS::Queue")) {
+      if (properties.QueueName === plain.properties.QueueName) continue;
       expect(properties.RedrivePolicy?.maxReceiveCount, properties.QueueName).toBe(
         fed.includes(properties.QueueName) ? 1000 : undefined,
       );
@@ -99,7 +106,7 @@ describe("every broker's template", () => {
   });
 
   test("every queue holds its messages for 14 days", () => {
-    expect(ofType("AWS::SQS::Queue")).toHaveLength(6 + 1 + 6 + 1);
+    expect(ofType("AWS::SQS::Queue")).toHaveLength(6 + 1 + 6 + 2);
     for (const { properties } of ofType("AWS::SQS::Queue"))
       expect(properties.MessageRetentionPeriod).toBe(14 * 86_400);
   });

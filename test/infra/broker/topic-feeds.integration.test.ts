@@ -1,4 +1,3 @@
-import { Annotations, Match } from "aws-cdk-lib/assertions";
 import { expect, test } from "vitest";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { evaluateRequest } from "../../../local/iam/policy.ts";
@@ -64,23 +63,24 @@ test("the feed of a topic that CDK code declares gets the deployment's settings"
   ]);
 });
 
+const listFifoNames = (count: number) => listNames(count, "t").map((name) => `${name}.fifo`);
+
+test("a stack with 80 FIFO topics has a feed for each, and fits", () => {
+  const template = resolveTemplate(buildTestStack(createNetwork(listFifoNames(80)), "us"));
+  expect(template.resources.length).toBeLessThan(500);
+  expect(listFifoSources(template)).toHaveLength(80 + 2);
+  const [deployment] = template.ofType("Custom::SpanMQBroker");
+  expect(JSON.parse(deployment?.properties.slice).hasTopicFeeds).toBe(true);
+});
+
 test.for([
-  { count: 80, feeds: 80, warnings: 0 },
-  { count: 150, feeds: 0, warnings: 1 },
-])(
-  "a stack with $count FIFO topics has $feeds topic feeds, and fits",
-  ({ count, feeds, warnings }) => {
-    const stack = buildTestStack(
-      createNetwork(listNames(count, "t").map((name) => `${name}.fifo`)),
-      "us",
-    );
-    const template = resolveTemplate(stack);
-    expect(template.resources.length).toBeLessThan(500);
-    expect(listFifoSources(template)).toHaveLength(feeds + 2);
-    const [deployment] = template.ofType("Custom::SpanMQBroker");
-    expect(JSON.parse(deployment?.properties.slice).hasTopicFeeds).toBe(feeds > 0 || undefined);
-    expect(
-      Annotations.fromStack(stack).findWarning("*", Match.stringLikeRegexp("share one")),
-    ).toHaveLength(warnings);
-  },
-);
+  { inFile: 150, inCode: 0 },
+  { inFile: 50, inCode: 100 },
+])("refuses a stack without room for its FIFO topics' feeds: %j", ({ inFile, inCode }) => {
+  const names = listFifoNames(inFile + inCode);
+  const stack = buildTestStack(createNetwork(names.slice(0, inFile)), "us");
+  for (const name of names.slice(inFile)) stack.topic(name);
+  expect(() => resolveTemplate(stack)).toThrow(
+    "each of its 150 FIFO topics needs its own feed queue, so move some destinations",
+  );
+});

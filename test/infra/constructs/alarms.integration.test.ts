@@ -8,6 +8,7 @@ import { buildTestStack, euAccount, pair, usAccount } from "../../support/templa
 
 const fifoNetwork: NetworkInput = {
   network: "net",
+  bestEffortFifoQueues: ["orders.fifo"],
   brokers: {
     a: { region: "us-east-1", account: usAccount, queues: ["orders.fifo"] },
     b: { region: "eu-west-1", account: euAccount },
@@ -128,5 +129,5 @@ test("declared subscriptions get alarms, as far as the stack has room", () => {
   expect(full.ids).toHaveLength(500);
   const removed = roomy.ids.find((id) => !full.ids.includes(id));
   expect(JSON.stringify(Template.fromStack(full.stack))).not.toContain(removed);
-  Annotations.fromStack(full.stack).hasInfo("*", Match.stringLikeRegexp("no Waiting alarm"));
+  Annotations.fromStack(full.stack).hasWarning("*", Match.stringLikeRegexp("no Waiting alarm"));
 });

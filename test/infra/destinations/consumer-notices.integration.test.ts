@@ -29,16 +29,17 @@ function aFunction(id: string, props = {}) {
 }
 
 const [large, slow] = [{ memorySize: 512 }, { timeout: Duration.seconds(4) }];
-const unsupported = { filters: [], provisionedPollerConfig: {}, metricsConfig: undefined };
 us.queue("jobs").addConsumer(aFunction("Small"), {
   count: 2,
   reportBatchItemFailures: true,
+  metricsConfig: undefined,
 } as never);
-us.queue("jobs").addConsumer(aFunction("Large", large), unsupported as never);
-us.durableSubscription("app:all").addConsumer(aFunction("Slow", slow), { priority: 1 } as never);
-us.topic("news").addConsumer(aFunction("Subscriber"), { batchSize: 5 } as never);
-imported.queue("jobs").addConsumer(aFunction("Other"), { reportBatchItemFailures: false } as never);
-imported.topic("news").addConsumer(aFunction("Guest", large), { enabled: false } as never);
+us.queue("jobs").addConsumer(aFunction("Large", large));
+us.durableSubscription("app:all").addConsumer(aFunction("Slow", slow));
+us.topic("news").addConsumer(aFunction("Subscriber"));
+imported.queue("jobs").addConsumer(aFunction("Other"));
+const guest = aFunction("Guest", large);
+imported.topic("news").addConsumer(guest);
 app.synth();
 
 function findNotices(pattern: RegExp): string[] {
@@ -55,15 +56,26 @@ test("gives a notice for each consumer with Lambda's default memory and timeout"
   ]);
 });
 
-test("gives a notice for each option that it ignores", () => {
-  expect(findNotices(/^(.*) is ignored, because/)).toEqual([
-    "queue jobs: filters",
-    "queue jobs: provisionedPollerConfig",
+test.for([
+  ["queue jobs: filters", us.queue("jobs"), { filters: [] }],
+  ["queue jobs: provisionedPollerConfig", us.queue("jobs"), { provisionedPollerConfig: {} }],
+  [
     "queue jobs: reportBatchItemFailures",
-    "subscription app:all: priority",
-    "topic news: batchSize",
-    "topic news: enabled",
-  ]);
+    imported.queue("jobs"),
+    { reportBatchItemFailures: false },
+  ],
+  ["subscription app:all: priority", us.durableSubscription("app:all"), { priority: 1 }],
+  ["topic news: batchSize", us.topic("news"), { batchSize: 5 }],
+  ["topic news: enabled", imported.topic("news"), { enabled: false }],
+] as const)("refuses an option that it could not apply, in %s", ([subject, source, options]) => {
+  expect(() => source.addConsumer(guest, options as never)).toThrow(`${subject} cannot be used`);
+});
+
+test("addProducer refuses a role, and names grantSend", () => {
+  for (const destination of [us.queue("jobs"), imported.topic("news")])
+    expect(() => destination.addProducer(guest.role as never)).toThrow(
+      "not App/Guest/ServiceRole: for a container or a role, call grantSend(role)",
+    );
 });
 
 test("getBrokerStack lists the brokers if the name is unknown", () => {

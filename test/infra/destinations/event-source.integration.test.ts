@@ -14,6 +14,7 @@ const consumers = [
 ];
 const network = readNetwork({
   network: "n",
+  bestEffortFifoQueues: ["rows.fifo"],
   defaults: {
     destinationPolicies: [
       { destination: "queue://off", redeliveryPolicy: { maximumRedeliveries: 1 } },
@@ -118,24 +119,12 @@ test.for<[string, string, object]>([
   ["rows", "must be a fixed Duration", { batchSize: 11, maxBatchingWindow: 5 }],
   ["rows", 'run for 310: set "visibilityTimeoutSeconds": 360', largest],
   ["rows.fifo", "batchSize 11 must be a whole number from 1 to 10", { batchSize: 11 }],
-])("%s refuses options with: %s", ([name, says, options]) => {
-  const { broker, worker } = importBroker();
-  expect(() => broker.queue(name).addConsumer(worker, options)).toThrow(says);
-});
-
-test.for<[string, string, object]>([
   ["rows", "must be a fixed Duration", { maxBatchingWindow: 5 }],
   ["rows", "whole seconds", { maxBatchingWindow: Duration.millis(500) }],
   ["rows", "must be true or false", { enabled: "false" }],
   ["rows", "run for 310", { maxBatchingWindow: Duration.minutes(5) }],
   ["rows.fifo", "no batching window for a FIFO queue", short],
-])("%s ignores an option as 0.4 did, and says: %s", ([name, says, options]) => {
-  const { stack, broker, worker } = importBroker();
-  broker.queue(name).addConsumer(worker, options);
-  const [mapping] = listMappings(stack);
-  expect(mapping).not.toHaveProperty("Enabled");
-  expect(mapping).not.toHaveProperty("MaximumBatchingWindowInSeconds");
-  const annotations = Annotations.fromStack(stack);
-  expect(annotations.findInfo("*", Match.stringLikeRegexp(says))).toHaveLength(1);
-  expect(annotations.findWarning("*", Match.stringLikeRegexp(says))).toEqual([]);
+])("%s refuses options with: %s", ([name, says, options]) => {
+  const { broker, worker } = importBroker();
+  expect(() => broker.queue(name).addConsumer(worker, options)).toThrow(says);
 });

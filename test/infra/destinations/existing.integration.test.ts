@@ -168,7 +168,7 @@ describe("withExisting", () => {
     ]);
   });
 
-  test("gives a protected queue the warning of the file, as a notice", () => {
+  test("gives a protected queue the warning of the file", () => {
     const parse = (us: object) =>
       parseValidNetwork(aNetwork(us, { links: [{ link: "us <-> eu", standby: "sync" }] }));
     const { warnings } = parse({ queues: [{ name: "jobs", arn: queueArn }] });
@@ -180,10 +180,10 @@ describe("withExisting", () => {
     ]);
     withExisting(network, [{ broker: "us", name: "other", resource: new Queue(shop, "Other") }]);
 
-    const notices = listAnnotations(shop, "info").filter((text) => text.includes("standby"));
-    expect(notices).toEqual([expect.stringContaining(warnings.map(describeConfigWarning).join())]);
+    expect(listAnnotations(shop, "warning")).toEqual([
+      expect.stringContaining(warnings.map(describeConfigWarning).join()),
+    ]);
     expect(warnings).toMatchObject([{ warning: "unprotected-producers" }]);
-    expect(listAnnotations(shop, "warning")).toEqual([]);
   });
 
   test.for([
@@ -207,13 +207,13 @@ describe("withExisting", () => {
     [{}, 1],
     [{ account, region: "us-east-1" }, 0],
   ] as const)(
-    "for a named topic in a stack with %j, gives %i notices about env",
+    "for a named topic in a stack with %j, gives %i warnings about env",
     ([env, count]) => {
       const shop = new Stack(createApp(), "Shop", { env });
       const resource = new Topic(shop, "Prices", { topicName: "legacy-prices" });
       withExisting(network, [{ broker: "us", name: "prices", resource }]);
-      const notices = listAnnotations(shop, "info");
-      expect(notices.filter((text) => text.includes("Set the stack's env"))).toHaveLength(count);
+      const warnings = listAnnotations(shop, "warning");
+      expect(warnings.filter((text) => text.includes("Set the stack's env"))).toHaveLength(count);
     },
   );
 

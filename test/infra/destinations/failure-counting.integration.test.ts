@@ -153,7 +153,9 @@ test("on an imported broker, the owner's entry decides, and an unlisted queue ne
 
 test("on an imported broker, warns of a counting function whose queue has no retry limit", () => {
   const stack = new Stack(undefined, "App", { env });
-  const network = readNetwork({ network: "n", brokers: { us: { ...env, queues: ["bare"] } } });
+  const defaults = { policy: { redeliveryPolicy: { maximumRedeliveries: -1 } } };
+  const brokers = { us: { ...env, queues: ["bare"] } };
+  const network = readNetwork({ network: "n", defaults, brokers });
   const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   broker.queue("bare").addConsumer(addFunctions(stack).ours);
   expect(listNotices(stack, "findWarning", "never dead-lettered")).toHaveLength(1);

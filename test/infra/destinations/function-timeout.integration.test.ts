@@ -78,10 +78,9 @@ test("configureForLambda assumes Lambda's limits for values from a parameter", (
 test.for<[string, boolean, (stack: Stack) => unknown]>([
   ["an alias", false, (stack) => aFunction(stack, 5).addAlias("live")],
   ["a timeout from a parameter", true, (stack) => aFunction(stack, aParameter(stack))],
-])("an imported queue accepts %s", ([, hasNotice, create]) => {
+])("an imported queue accepts %s", ([, hasWarning, create]) => {
   const stack = new Stack(anApp(), "Shop", { env });
   const us = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   us.queue("orders").addConsumer(create(stack) as IFunction);
-  expect(listAnnotations(stack, "warning").join()).not.toContain("visibility");
-  expect(listAnnotations(stack, "info").join().includes("visibility")).toBe(hasNotice);
+  expect(listAnnotations(stack, "warning").join().includes("visibility")).toBe(hasWarning);
 });

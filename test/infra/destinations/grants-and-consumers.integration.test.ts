@@ -11,8 +11,11 @@ import {
 import { SqsDestination } from "aws-cdk-lib/aws-lambda-destinations";
 import { Queue } from "aws-cdk-lib/aws-sqs";
 import { describe, expect, test } from "vitest";
+import { toDestination } from "../../../core/destination/destination.ts";
+import { grantTag, toGrantName } from "../../../core/destination/grant-name.ts";
 import { AuditTable, BrokerStack, type Network, readNetwork } from "../../../infra/index.ts";
 import { evaluateRequest } from "../../../local/iam/policy.ts";
+import { sha256 } from "../../support/hash.ts";
 import { type ResolvedTemplate, resolveTemplate } from "../../support/template/deployed.ts";
 import { anApp, usAccount } from "../../support/template/networks.ts";
 
@@ -63,6 +66,11 @@ function may(shop: ResolvedTemplate, action: string, resource: string, context =
       [],
     ) === "allowed"
   );
+}
+
+/** The tag that the broker puts on a client queue of the destination. */
+function tagFor(destination: string) {
+  return { [`aws:ResourceTag/${grantTag}`]: toGrantName(toDestination(destination), sha256) };
 }
 
 function readDeployedConfig(broker: ResolvedTemplate) {
@@ -138,7 +146,9 @@ describe("in a user's CDK app", () => {
   test("a requester may send and read its inbox, but not consume the queue", () => {
     const { shop } = anAppWith((us, fn) => us.queue("orders.new").grantRequest(fn));
     expect(may(shop, "sqs:SendMessage", arn("sqs", "sys-ingress"))).toBe(true);
-    expect(may(shop, "sqs:ReceiveMessage", arn("sqs", "s-c1-inbox"))).toBe(true);
+    const id = "0123456789abcdef";
+    const tags = { "aws:ResourceTag/spanmq:destination": `${id}.inbox` };
+    expect(may(shop, "sqs:ReceiveMessage", arn("sqs", `s-${id}-inbox`), tags)).toBe(true);
     expect(may(shop, "sqs:ReceiveMessage", arn("sqs", "q-orders-new"))).toBe(false);
   });
 
@@ -150,7 +160,8 @@ describe("in a user's CDK app", () => {
       "sqs:ChangeMessageVisibility",
     ]) {
       expect(may(shop, action, arn("sqs", "q-orders-new"))).toBe(true);
-      expect(may(shop, action, arn("sqs", "s-c1"))).toBe(true);
+      expect(may(shop, action, arn("sqs", "s-c1"), tagFor("orders.new"))).toBe(true);
+      expect(may(shop, action, arn("sqs", "s-c1"), tagFor("orders.other"))).toBe(false);
     }
     expect(may(shop, "sqs:SendMessage", arn("sqs", "sys-control"))).toBe(true);
     expect(may(shop, "sqs:SendMessage", arn("sqs", "sys-ingress"))).toBe(true);
@@ -192,7 +203,9 @@ describe("in a user's CDK app", () => {
     expect(may(producer, "sns:Publish", arn("sns", "t-prices"))).toBe(true);
     expect(may(producer, "sns:Publish", arn("sns", "t-other"))).toBe(false);
     const consumer = anAppWith((us, fn) => us.topic("prices").grantConsume(fn)).shop;
-    expect(may(consumer, "sqs:ReceiveMessage", arn("sqs", "s-c1"))).toBe(true);
+    const mayReceive = (topic: string) =>
+      may(consumer, "sqs:ReceiveMessage", arn("sqs", "s-c1"), tagFor(topic));
+    expect(["topic://prices", "topic://other"].map(mayReceive)).toEqual([true, false]);
     expect(may(consumer, "sqs:SendMessage", arn("sqs", "sys-control"))).toBe(true);
     expect(may(consumer, "sqs:SendMessage", arn("sqs", "sys-ingress"))).toBe(true);
     expect(may(consumer, "sns:Publish", arn("sns", "t-prices"))).toBe(false);
@@ -213,8 +226,8 @@ describe("in a user's CDK app", () => {
     const queue = broker.named("AWS::SQS::Queue", "QueueName", "spanmq-net-us-q-orders-new");
     expect(queue.properties.VisibilityTimeout).toBe(60);
     expect(queue.properties.RedrivePolicy).toEqual({
-      deadLetterTargetArn: arn("sqs", "sys-dead-letters"),
-      maxReceiveCount: 1000,
+      deadLetterTargetArn: expect.stringContaining(arn("sqs", "sys-exhausted-")),
+      maxReceiveCount: 6,
     });
   });
 

@@ -64,7 +64,6 @@ test.for([
   ["createHandler", 0],
   ["createBatchHandler", 0],
   ["workerMiddleware", 0],
-  ["spanmqMiddleware", 0],
   ["onceInLambda", 1],
   ["connect", 1],
 ] as const)("a bundle that calls only %s gets %i notices", ([name, count]) => {

@@ -5,7 +5,7 @@ import { Broker, BrokerStack, readNetwork } from "../../../infra/index.ts";
 import { listAnnotations } from "../../support/template/annotations.ts";
 import { anApp, usAccount } from "../../support/template/networks.ts";
 
-test("reports each mistyped name once, at a level that --strict ignores", () => {
+test("warns once of each mistyped name", () => {
   const us = {
     region: "us-east-1",
     account: usAccount,
@@ -19,12 +19,11 @@ test("reports each mistyped name once, at a level that --strict ignores", () => 
   stack.topic("orders.payed");
   const annotations = Annotations.fromStack(stack);
   const names = Match.stringLikeRegexp("tickets|orders");
-  expect(annotations.findInfo("*", names).map(({ entry }) => entry.data)).toEqual([
+  expect(annotations.findWarning("*", names).map(({ entry }) => entry.data)).toEqual([
     expect.stringMatching(/"tickets.pfd".*did you mean "tickets.pdf"/),
     expect.stringContaining('"qeue://tickets" is read as'),
     expect.stringMatching(/"orders.payed".*did you mean "orders.paid"/),
   ]);
-  expect(annotations.findWarning("*", names)).toEqual([]);
 });
 
 test("reports a queue that is used as a topic, and a topic that is used as a queue", () => {
@@ -49,7 +48,7 @@ test("reports a queue that is used as a topic, and a topic that is used as a que
     "topic://pay",
   );
   app.synth();
-  expect(listAnnotations(stack, "info")).toEqual([
+  expect(listAnnotations(stack, "warning")).toEqual([
     expect.stringContaining('call queue("billing")'),
     expect.stringContaining('call topic("events")'),
     expect.stringContaining('call queue("code")'),
@@ -57,5 +56,4 @@ test("reports a queue that is used as a topic, and a topic that is used as a que
     expect.stringContaining('pass "topic://assets"'),
     expect.stringContaining('pass "queue://pay"'),
   ]);
-  expect(listAnnotations(stack, "warning")).toEqual([]);
 });

@@ -119,7 +119,7 @@ test("a full stack omits Stalled first, then the other alarms, and then names th
     for (let index = 0; index < ownResources; index++)
       new CfnWaitConditionHandle(stack, `Own${index}`);
     const count = Object.keys(Template.fromStack(stack).toJSON().Resources).length;
-    const omitted = listAnnotations(stack, "info").flatMap(
+    const omitted = listAnnotations(stack, "warning").flatMap(
       (text) => /no (\w+) alarm/.exec(text)?.[1] ?? [],
     );
     return { count, omitted };
@@ -138,5 +138,7 @@ test("a stack that the app limits to fewer resources omits Stalled too", () => {
   const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   broker.queue("imported").addConsumer(addFunction(stack, "Bill"));
   expect(listAlarms(stack)).toEqual([]);
-  expect(listAnnotations(stack, "info").join()).toMatch(/limit of 6 resources.*no Stalled alarm/);
+  expect(listAnnotations(stack, "warning").join()).toMatch(
+    /limit of 6 resources.*no Stalled alarm/,
+  );
 });

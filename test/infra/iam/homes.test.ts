@@ -137,15 +137,14 @@ describe("a reader of a broker's own SQS queue", () => {
   });
 });
 
-test("requireFifoHomes covers the queues that CDK code adds", () => {
-  const strict = parseValidNetwork({
+test("a FIFO queue that CDK code adds needs a home or best-effort order", () => {
+  const network = parseValidNetwork({
     network: "shop",
-    requireFifoHomes: true,
     bestEffortFifoQueues: ["logs.>"],
     brokers: { us: aBroker("us-east-1", { destination: name }) },
   });
-  const stack = new BrokerStack(anApp(), "us", { network: strict, broker: "us" });
-  expect(() => stack.queue("returns.fifo")).toThrow("sets `requireFifoHomes`");
+  const stack = new BrokerStack(anApp(), "us", { network, broker: "us" });
+  expect(() => stack.queue("returns.fifo")).toThrow("queue returns.fifo has no home");
   for (const accepted of [name, "logs.web.fifo", "returns"])
     expect(() => stack.queue(accepted)).not.toThrow();
 });

@@ -27,7 +27,7 @@ const names = ["注文.new", "złożone", "📦.new", "café", `a$\{b}`];
 const fifoNames = names.map((name) => `${name}.fifo`);
 const network = readNetwork({
   network: "orders",
-  deployment: { restrictConsumers: true, operatorsRoleArn: `arn:aws:iam::${usAccount}:role/ops` },
+  deployment: { operatorsRoleArn: `arn:aws:iam::${usAccount}:role/ops` },
   defaults: { queues: [...names, ...fifoNames], topics: names },
   brokers: {
     us: {

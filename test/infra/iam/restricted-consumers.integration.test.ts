@@ -11,7 +11,7 @@ import type { Principal } from "../../support/iam/resources.ts";
 import { createApplicationRole } from "../../support/iam/roles.ts";
 
 const us = { region: "us-east-1" };
-const network = { network: "shop", deployment: { restrictConsumers: true }, brokers: { us } };
+const network = { network: "shop", brokers: { us } };
 const long = "é".repeat(200);
 
 function createRole(...grants: string[]): Principal {
@@ -63,7 +63,7 @@ test("the only untagged queues that a consumer may read are inboxes", () => {
   expect(mayRead(role, "durable-abcdefgh-inbox-b", "topic:b")).toBe(false);
 });
 
-test("a subscription from before the setting is no inbox, whatever its name", () => {
+test("a subscription whose queue has no grant tag yet is no inbox, whatever its name", () => {
   const role = createRole("topic://a");
   const mayReadNamed = (queue: string, name: string) =>
     allows(role, "sqs:ReceiveMessage", queue, { "aws:ResourceTag/spanmq:destination": name });

@@ -35,7 +35,9 @@ function synthesise(count: number, deployment: object, place: "broker" | "other 
     broker.queue(`q${index}`).addConsumer(fn);
   }
   const { template } = app.synth().getStackArtifact(broker.artifactId);
-  const omitsAlarms = listAnnotations(broker, "info").some((text) => text.includes("limit of 500"));
+  const omitsAlarms = listAnnotations(broker, "warning").some((text) =>
+    text.includes("limit of 500"),
+  );
   return { resources: Object.keys(template.Resources).length, omitsAlarms };
 }
 

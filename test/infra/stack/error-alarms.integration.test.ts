@@ -19,7 +19,7 @@ function aBroker(rest: object, policies: object[] = destinationPolicies) {
   return buildTestStack({ network: "n", deployment, brokers: { us }, ...rest } as never, "us");
 }
 
-const us = aBroker({ edition: 2026 });
+const us = aBroker({});
 const deadLetterQueue = { queue: new Queue(us, "Mine", { queueName: "mine" }), maxReceiveCount: 5 };
 for (const name of ["a", "b"]) us.queue(name, { deadLetterQueue });
 const template = resolveTemplate(us);
@@ -77,15 +77,12 @@ test("metricFailedMessages follows the dead-letter strategy", () => {
   expect(renamed.metricFailedMessages().dimensions).toEqual({ QueueName: "spanmq-n-us-q-dead" });
 });
 
-test("without the edition, adds no alarm and says how to get them", () => {
-  const older = aBroker({});
-  const paths = older.node
+test("adds no alarm if alarmOnErrors is off", () => {
+  const quiet = aBroker({ deployment: { alarmTopic: "on-call", alarmOnErrors: false } });
+  const paths = quiet.node
     .findAll()
     .filter(CfnResource.isCfnResource)
     .map(({ node }) => node.path);
   expect(paths.filter((path) => path.includes("SpanMQErrors"))).toEqual([]);
-  expect(listAnnotations(older, "info")).toEqual([
-    expect.stringContaining('"alarmOnErrors": true'),
-  ]);
-  expect(listAnnotations(us, "info")).toEqual([]);
+  for (const stack of [quiet, us]) expect(listAnnotations(stack, "info")).toEqual([]);
 });

@@ -35,10 +35,10 @@ function aBroker(settings = {}) {
   return resolveTemplate(aBrokerStack(settings));
 }
 
-function aConstruct(settings = {}) {
+function aConstruct() {
   const stack = new Stack(anApp(), "App", { env: us });
   const target = Queue.fromQueueArn(stack, "Target", targetArn);
-  new JmsBridge(stack, "Bridge", { ...bridge, target, alarmAfterSeconds: 300, ...settings });
+  new JmsBridge(stack, "Bridge", { ...bridge, target, alarmAfterSeconds: 300 });
   return resolveTemplate(stack);
 }
 
@@ -77,36 +77,28 @@ function findAlarm(template: ResolvedTemplate, metricName: string) {
 
 const brokerStack = aBrokerStack();
 const broker = resolveTemplate(brokerStack);
-const released = { service: "spanmq-dispatch", broker: "us", link: "none" };
 
-test.for([
-  { settings: {}, expected: [released, { ...released, network: "prod" }] },
-  { settings: { legacyMetrics: false }, expected: [{ ...released, network: "prod" }] },
-])("dispatch names its network in metrics with $settings", ({ settings, expected }) => {
-  const environment = readEnvironment(readVariables(aBroker(settings), "dispatch"));
+test("dispatch names its network in metrics", () => {
+  const environment = readEnvironment(readVariables(broker, "dispatch"));
   const sinks = createPowertoolsSinks(environment, "spanmq-dispatch");
-  expect(listPublished(() => sinks.count("handed-over", "none", 1))).toEqual(expected);
+  expect(listPublished(() => sinks.count("handed-over", "none", 1))).toEqual([
+    { service: "spanmq-dispatch", broker: "us", link: "none", network: "prod" },
+  ]);
 });
 
 test.for([
-  { build: aBroker, owner: "network", settings: {}, count: 2 },
-  { build: aBroker, owner: "network", settings: { legacyMetrics: false }, count: 1 },
-  { build: aConstruct, owner: "function", settings: {}, count: 2 },
-  { build: aConstruct, owner: "function", settings: { legacyMetrics: false }, count: 1 },
-])(
-  "Down reads the metric of its own $owner with $settings",
-  ({ build, owner, settings, count }) => {
-    const template = build(settings);
-    const sinks = createBridgeSinks(readBridgeEnvironment(readVariables(template, "amqp")));
-    const published = listPublished(() => sinks.count("bridge-down", "bridge b", 0));
-    const { dimensions, TreatMissingData } = findAlarm(template, "bridge-down");
-    expect(dimensions).toHaveProperty(owner);
-    expect(published).toContainEqual(dimensions);
-    expect(published).toHaveLength(count);
-    // The metric has no data when an upgrade points the alarm at it.
-    expect(TreatMissingData).toBe("ignore");
-  },
-);
+  { build: aBroker, owner: "network" },
+  { build: aConstruct, owner: "function" },
+])("Down reads the metric of its own $owner", ({ build, owner }) => {
+  const template = build();
+  const sinks = createBridgeSinks(readBridgeEnvironment(readVariables(template, "amqp")));
+  const published = listPublished(() => sinks.count("bridge-down", "bridge b", 0));
+  const { dimensions, TreatMissingData } = findAlarm(template, "bridge-down");
+  expect(dimensions).toHaveProperty(owner);
+  expect(published).toEqual([dimensions]);
+  // The metric has no data when an upgrade points the alarm at it.
+  expect(TreatMissingData).toBe("ignore");
+});
 
 test("a broker's silent bridge raises an alarm on its function's own metrics", () => {
   const { properties } =

@@ -55,7 +55,7 @@ test.for([11, 25])("a journal queue's policy has room for %i accounts with long 
   expect(
     notes.filter(({ data }) => String(data).includes("spanmq:journal-accounts")),
   ).toMatchObject([
-    { type: "aws:cdk:info", data: expect.stringContaining(`the brokers ${sharing} can`) },
+    { type: "aws:cdk:warning", data: expect.stringContaining(`the brokers ${sharing} can`) },
   ]);
   for (const { properties } of template.ofType("AWS::SQS::QueuePolicy")) {
     expect(JSON.stringify(properties.PolicyDocument).length).toBeLessThan(8_192);

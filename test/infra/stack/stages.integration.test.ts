@@ -1,4 +1,4 @@
-import { Annotations, type App, Stack, Stage } from "aws-cdk-lib";
+import { type App, Stack, Stage } from "aws-cdk-lib";
 import { Role, ServicePrincipal } from "aws-cdk-lib/aws-iam";
 import {
   CodePipeline,
@@ -8,7 +8,6 @@ import {
 } from "aws-cdk-lib/pipelines";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { BrokerStack, buildNetwork, readNetwork } from "../../../infra/index.ts";
-import { listAnnotations } from "../../support/template/annotations.ts";
 import { type DeployedResource, resolveTemplate } from "../../support/template/deployed.ts";
 import { anApp } from "../../support/template/networks.ts";
 
@@ -85,15 +84,11 @@ test("a pipeline deploys each stage's brokers and grants to that stage's account
       );
 });
 
-test.for([tools, undefined])("warns once that a stage's account replaces %s", (credentials) => {
+test.for([tools, undefined])("a stage's account replaces %s", (credentials) => {
   vi.stubEnv("CDK_DEFAULT_ACCOUNT", credentials);
   const stage = aStage(anApp(), "Prod", prod);
   const stacks = buildNetwork(stage, readNetwork(linked));
   expect(stacks.map(({ account }) => account)).toEqual([prod, prod]);
-  expect(listWarnings(stacks)).toEqual([
-    expect.stringMatching(/Prod.*us, eu.*222222222222.*"account".*spanmq:stage-account/s),
-  ]);
-  Annotations.of(stage).acknowledgeWarning("spanmq:stage-account");
   expect(listWarnings(stacks)).toEqual([]);
 });
 
@@ -105,15 +100,6 @@ test.for([
   const network = readNetwork({ network: "orders", brokers: { us: broker } });
   const stacks = buildNetwork(aStage(anApp(), "Prod", stageAccount), network);
   expect([stacks[0]?.account, listWarnings(stacks)]).toEqual([tools, []]);
-});
-
-test("gives only a notice of the account for a network with init's settings", () => {
-  const network = readNetwork({ ...single, deployment: { stableMessageIds: true } });
-  const stacks = buildNetwork(aStage(anApp(), "Prod", prod), network);
-  expect([stacks[0]?.account, listWarnings(stacks)]).toEqual([prod, []]);
-  expect(stacks.flatMap((stack) => listAnnotations(stack, "info")).join()).toContain(
-    "new, empty brokers",
-  );
 });
 
 test("keeps an account that the app has set on a loaded network", () => {

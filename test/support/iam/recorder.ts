@@ -157,7 +157,7 @@ function checkCall(principal: Principal, call: SdkCall): void {
     if (registry.has(resource)) checkAccess(sns, { action: "sqs:SendMessage", resource, context });
 }
 
-/** With `restrictConsumers`, AWS denies the polls of a client queue until control has created it. */
+/** AWS denies the polls of a client queue until control has created it. */
 function pollsFutureQueue({ statements }: Principal, { action, resource }: Access): boolean {
   if (action !== "sqs:ReceiveMessage" || registry.has(resource)) return false;
   return statements.some(

@@ -13,6 +13,7 @@ const entrySources = [
 /** Standard and FIFO entry queues with each kind of source, with and without a customer's key. */
 export const entryNetwork: NetworkInput = {
   network: "events",
+  bestEffortFifoQueues: ["jobs.fifo"],
   defaults: {
     queues: [
       { name: "uploads", entry: true },

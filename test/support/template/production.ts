@@ -7,6 +7,7 @@ export const euKey = `arn:aws:kms:eu-west-1:${euAccount}:key/22222222-2222-2222-
 /** Two accounts with every deployment setting, FIFO, adopted destinations, a standby and a bridge. */
 export const production: NetworkInput = {
   network: "shop",
+  bestEffortFifoQueues: ["orders.fifo"],
   deployment: {
     permissionsBoundary: "boundary",
     tags: { team: "orders" },

@@ -11,6 +11,7 @@ const redeliveryPolicy = { maximumRedeliveries: 5 };
 /** A network with everything that a grant must follow: keys, buckets, a standby, existing queues. */
 export const shared: NetworkInput = {
   network: "shop",
+  bestEffortFifoQueues: ["jobs.fifo"],
   brokers: {
     us: {
       region: "us-east-1",

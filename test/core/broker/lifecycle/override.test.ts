@@ -11,8 +11,6 @@ import { networkOf, pair } from "../../../support/simulator/topologies.ts";
 const configure = (a: object, links = pair) =>
   aBrokerConfig(networkOf(links, {}, { brokers: { a } }), "a");
 const plain = configure({});
-const fifoTopic = configure({ topics: ["t.fifo"] });
-const { hasTopicFeeds: _, ...sharedFeed } = fifoTopic;
 
 /** Every bucket and declared queue holds something, and the link from `b` has sent a probe. */
 async function deployFirst(first: BrokerConfig) {
@@ -46,7 +44,6 @@ async function deployFirst(first: BrokerConfig) {
 
 describe("the tag that a refusal prints", () => {
   test.for([
-    { says: "no room left", before: { ...fifoTopic, hasTopicFeeds: true }, after: sharedFeed },
     { says: "removing largeMessages", before: configure({ largeMessages: true }), after: plain },
     { says: "q-orders (1)", before: configure({ queues: ["orders"] }), after: plain },
     { says: "link b:to-a hasn't stopped", before: plain, after: configure({}, "a -> b") },

@@ -176,10 +176,4 @@ describe("a topic's feed queue", () => {
     net.cloud.queues.receive(own.queueArn(queue), 1, 60 * 60_000);
     expect(JSON.stringify(await net.destroy("a"))).toContain(queue);
   });
-
-  test("is not deleted by a deployment that leaves no room for it", async () => {
-    const net = await simulate(pair());
-    const queues = Array.from({ length: 215 }, (_, index) => `q${index}`);
-    expect(await net.redeploy("a", pair({ queues }))).toMatch(/no room.*feed queues/);
-  });
 });

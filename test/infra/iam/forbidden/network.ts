@@ -23,7 +23,6 @@ export const partner = getAddresses("partner");
 /** eu is the standby of us. The partner's link permits nothing that eu protects. */
 const input: NetworkInput = {
   network: "shop",
-  edition: 2026,
   brokers: {
     us: {
       ...locations.us,

@@ -131,7 +131,7 @@ export const rules: readonly Rule[] = [
     },
   },
   {
-    who: "With `restrictConsumers`, any application",
+    who: "Any application",
     roles: [sender, consumer, requester],
     cannot: {
       "approve a consumer outside its grant": payrollNames.map((name) => [
@@ -149,7 +149,7 @@ export const rules: readonly Rule[] = [
     },
   },
   {
-    who: "With `restrictBodyWrites`, any application",
+    who: "Any application",
     roles: [sender, consumer, requester],
     cannot: { "replace a large body": [replaceBody] },
   },
