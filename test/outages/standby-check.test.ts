@@ -129,17 +129,17 @@ test("no consumer repeats a message while the primary has not learnt of the prom
   expect(roles.flatMap(listCodes)).not.toContain("STANDBY_CHECK_FAILED");
 });
 
-test("under the grants of 0.8, consumers deliver and report the denial", async () => {
+test("without a grant for the standby's table, consumers deliver and report the denial", async () => {
   const { principals, handled, roles, startConsumers } = await start();
   for (const { token } of roles) {
     const { caller, statements } = principals.get(token) as Principal;
-    const released = statements
+    const reduced = statements
       .filter(({ Condition }) => !JSON.stringify(Condition ?? {}).includes("uptime#"))
       .map((statement) => ({
         ...statement,
         Resource: [statement.Resource ?? []].flat().filter((arn) => !arn.includes(standbyTables)),
       }));
-    principals.set(token, { caller, statements: released });
+    principals.set(token, { caller, statements: reduced });
   }
   await startConsumers();
   await sleep(30_000);

@@ -1,7 +1,13 @@
 import { expect, onTestFinished } from "vitest";
+import { openNetwork } from "../../../admin/brokers/network.ts";
 import { sha256 } from "../../../aws/crypto/keys.ts";
+import {
+  approveGrant,
+  getConnectionSubject,
+} from "../../../core/broker/trust/consumer-approvals.ts";
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { getBrokerAddresses } from "../../../core/destination/addresses.ts";
+import type { DestinationKey } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { accountId as account } from "../../../local/resources/resource-type.ts";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
@@ -74,6 +80,13 @@ const expected: Readonly<Record<string, string>> = {
   copied: us.queueArn(us.queue("local")),
   done: archive,
 };
+
+/** A client at `eu` consumes a queue that has a backlog at `us`, and a topic that is new to it. */
+const clientConsumers = [
+  { id: "late", destination: "queue://late" as DestinationKey, priority: 0 },
+  { id: "news", destination: "topic://news" as DestinationKey, priority: 0 },
+];
+const approvalToken = "token";
 const newsQueue = eu.queueArn(eu.clientQueue("client.news.topic"));
 
 /** Starts two linked brokers and a bridge, and returns just after a tick. */
@@ -108,17 +121,24 @@ export async function startHealthNetwork() {
       });
   }
 
-  /** A client at `eu` consumes a queue that has a backlog at `us`, and a topic that is new to it. */
+  const { stateStore } = await (await openNetwork({ network: "n", ...aws.locate("eu") })).open(
+    "eu",
+  );
+  for (const { destination } of clientConsumers)
+    await approveGrant(
+      { stateStore, hash: sha256 },
+      destination,
+      getConnectionSubject(approvalToken),
+      Date.now(),
+    );
+
   function sendHeartbeat(): void {
-    const consumers = [
-      { id: "late", destination: "queue://late", priority: 0 },
-      { id: "news", destination: "topic://news", priority: 0 },
-    ];
     const state = {
       connection: "client",
       counter: Date.now(),
-      consumers,
+      consumers: clientConsumers,
       closed: false,
+      approvalToken,
     };
     const body = JSON.stringify({ event: "connection", state });
     queues.send(eu.queueArn(eu.controlQueue), { body, attributes: {} });
