@@ -5,6 +5,7 @@ import { Code, Function as LambdaFunction, Runtime } from "aws-cdk-lib/aws-lambd
 import { SqsEventSource } from "aws-cdk-lib/aws-lambda-event-sources";
 import { Schedule, ScheduleExpression } from "aws-cdk-lib/aws-scheduler";
 import { SqsSendMessage } from "aws-cdk-lib/aws-scheduler-targets";
+import { Topic } from "aws-cdk-lib/aws-sns";
 import type { IQueue } from "aws-cdk-lib/aws-sqs";
 import { describe, expect, test } from "vitest";
 import { Broker, BrokerStack, type DeclaredQueue, FunctionRelay } from "../../infra/index.ts";
@@ -31,6 +32,8 @@ function createApp() {
   const app = anApp();
   const us = new BrokerStack(app, "Us", { network, broker: "us" });
   const shop = new Stack(app, "Shop", { env });
+  // Synthesis refuses an empty stack.
+  new Topic(shop, "Unrelated");
   function addFunction(id = "Fn", stack: Stack = shop): LambdaFunction {
     return new LambdaFunction(stack, id, {
       code: Code.fromInline("def handler(event, context): pass"),

@@ -198,7 +198,7 @@ test.each([
   const us = new BrokerStack(anApp(), "Us", { network: createNetwork(), broker: "us" });
   addRule(us, us.queue(name).resource);
   const hints = listWarnings(us, "use-entry");
-  expect(hints.map((hint) => hint.includes("Declare"))).toEqual([asks]);
+  expect(hints.map((hint) => hint.includes("you declare"))).toEqual([asks]);
 });
 
 describe("checks a source at synthesis", () => {

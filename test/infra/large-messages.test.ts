@@ -83,6 +83,8 @@ function isAllowed(
     action: `s3:${action}`,
     resource: action === "ListBucket" ? bucketArn : `${bucketArn}/key`,
     owner: accounts[broker],
+    // SpanMQ's clients write a body only if its key is new.
+    context: { "s3:if-none-match": "*" },
   };
   const identity = (role.startsWith("spanmq-") ? templateOf(home) : clients).identityPolicy(role);
   const policy = templateOf(broker).resourcePolicy(bucketArn);

@@ -443,21 +443,27 @@ describe("in CDK code", () => {
     return { broker: resolveTemplate(stack), shop: resolveTemplate(shop) };
   };
 
-  test("addConsumer redrives to the FIFO dead-letter queue after 1,000 receives", () => {
-    const { broker, shop } = synthesiseWith((stack, fn) =>
-      stack.queue("orders.fifo").addConsumer(fn),
-    );
-    expect(shop.ofType("AWS::Lambda::EventSourceMapping")[0]?.properties).toMatchObject({
-      EventSourceArn: sqs("q-orders.fifo"),
-      BatchSize: 1,
-    });
-    expect(
-      broker.named("AWS::SQS::Queue", "QueueName", "spanmq-net-us-q-orders.fifo").properties,
-    ).toMatchObject({
-      VisibilityTimeout: 60,
-      RedrivePolicy: { deadLetterTargetArn: sqs("sys-dead-letters.fifo"), maxReceiveCount: 1000 },
-    });
-  });
+  test.for([
+    { countsFailures: true, target: "sys-dead-letters.fifo", maxReceiveCount: 1000 },
+    { countsFailures: false, target: "sys-exhausted-q-orders.fifo", maxReceiveCount: 6 },
+  ])(
+    "addConsumer redrives to $target after $maxReceiveCount receives",
+    ({ countsFailures, target, maxReceiveCount }) => {
+      const { broker, shop } = synthesiseWith((stack, fn) =>
+        stack.queue("orders.fifo").addConsumer(fn, { countsFailures }),
+      );
+      expect(shop.ofType("AWS::Lambda::EventSourceMapping")[0]?.properties).toMatchObject({
+        EventSourceArn: sqs("q-orders.fifo"),
+        BatchSize: 1,
+      });
+      expect(
+        broker.named("AWS::SQS::Queue", "QueueName", "spanmq-net-us-q-orders.fifo").properties,
+      ).toMatchObject({
+        VisibilityTimeout: 60,
+        RedrivePolicy: { deadLetterTargetArn: sqs(target), maxReceiveCount },
+      });
+    },
+  );
 
   test("grantSend covers the FIFO ingress queue but not the standard one", () => {
     const { shop } = synthesiseWith((stack, fn) => stack.queue("orders.fifo").grantSend(fn));

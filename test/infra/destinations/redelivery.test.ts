@@ -63,7 +63,8 @@ test.each(["q-lambda", "s-durable"])("dispatch consumes what SQS moves from %s",
 });
 
 test("addConsumer takes a batchSize, and warns if it is above 1 on a FIFO queue", () => {
-  const broker = buildTestStack({ network: "n", brokers: { us } }, "us");
+  const input = { network: "n", bestEffortFifoQueues: [">"], brokers: { us } };
+  const broker = buildTestStack(input, "us");
   const consumer = new LambdaFunction(broker, "Consumer", {
     runtime: Runtime.NODEJS_22_X,
     handler: "index.handler",

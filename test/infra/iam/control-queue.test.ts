@@ -90,16 +90,19 @@ describe("the control queue's policy", () => {
   });
 });
 
+const ordersScope = "consumer:queue:orders";
+const approvalScopes = [ordersScope, "consumer:queue:other", "operator"];
+
 test.for<[string, Parameters<typeof createApplicationRole>[2], string[]]>([
   ["a producer", (role, { local }) => grantSendByName(role, local, ["orders"]), []],
   ["a read-only role", grantReadOnly, []],
-  ["a consumer", (role, { local }) => grantConsumeByName(role, local, ["orders"]), ["consumer"]],
-  ["an operator", grantOperate, ["consumer", "operator"]],
+  ["a consumer", (role, { local }) => grantConsumeByName(role, local, ["orders"]), [ordersScope]],
+  ["an operator", grantOperate, approvalScopes],
 ])("%s may write only its own approvals", ([, grant, scopes]) => {
   const input = { network: "net", brokers: { us: { region: "us-east-1" } } };
   const { caller, statements } = createApplicationRole(input, "us", grant);
   const resource = "arn:aws:dynamodb:us-east-1:000000000000:table/spanmq-net-us-sys-brain";
-  const allowed = ["consumer", "operator"].filter((scope) => {
+  const allowed = approvalScopes.filter((scope) => {
     const context = { "dynamodb:LeadingKeys": [`approval#${scope}`] };
     const request = {
       caller,

@@ -53,6 +53,7 @@ describe("a broker's stack", () => {
         at.inboundQueue(brokerId("us"), "us-eu"),
         at.undeliveredQueue("us-eu"),
         at.queue("plain.orders"),
+        at.exhaustedQueue("q.plain.orders"),
       ].toSorted(),
     );
     expect(listNames(eu.ofType("AWS::SNS::Topic"), "TopicName")).toEqual([at.advisoryTopic]);

@@ -10,7 +10,11 @@ const shared = (deadLetterQueue: string) => ({ sharedDeadLetterStrategy: { deadL
 const destinationPolicies = [
   { destination: "queue://pay", deadLetterStrategy: shared("failed") },
   { destination: "queue://own.>", deadLetterStrategy: { individualDeadLetterStrategy: {} } },
-  { destination: "queue://lossy", deadLetterStrategy: { discarding: {} } },
+  {
+    destination: "queue://lossy",
+    deadLetterStrategy: { discarding: {} },
+    redeliveryPolicy: { maximumRedeliveries: 5 },
+  },
 ];
 
 function aBroker(rest: object, policies: object[] = destinationPolicies) {

@@ -44,7 +44,6 @@ describe("deployment settings", () => {
   test.for<[string, string, unknown]>([
     ["AWS::SQS::Queue", "KmsMasterKeyId", usKey],
     ["AWS::SQS::Queue", "SqsManagedSseEnabled", false],
-    ["AWS::SQS::Queue", "Tags", expect.arrayContaining([{ Key: "team", Value: "orders" }])],
     ["AWS::SNS::Topic", "KmsMasterKeyId", usKey],
     ["Custom::SpanMQAdopted", "KmsMasterKeyId", usKey],
     [
@@ -58,6 +57,12 @@ describe("deployment settings", () => {
     ["AWS::CloudWatch::Dashboard", "DashboardBody", expect.stringContaining("us-in-eu-")],
   ])("every %s has the configured %s", ([type, property, value]) => {
     expect(listValues(type, property)).toEqual([value]);
+  });
+
+  test("every queue has the configured tags", () => {
+    const tagLists = listValues("AWS::SQS::Queue", "Tags");
+    expect(tagLists).not.toEqual([]);
+    for (const tags of tagLists) expect(tags).toContainEqual({ Key: "team", Value: "orders" });
   });
 
   test.for(["dispatch", "control", "bridge-archive"])("configure the %s function", (suffix) => {

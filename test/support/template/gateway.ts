@@ -17,7 +17,8 @@ export type Overrides =
 /** Returns a network whose only broker, `us`, has these settings. */
 export function aNetwork(settings: object = {}) {
   const us = { region: "us-east-1", account: usAccount, ...settings };
-  return parseNetworkOrThrow({ network: "orders", brokers: { us } } as NetworkInput);
+  const input = { network: "orders", bestEffortFifoQueues: [">"], brokers: { us } };
+  return parseNetworkOrThrow(input as NetworkInput);
 }
 
 /** Creates an app with a gateway for `aNetwork(settings)`. */

@@ -128,12 +128,6 @@ export const rules: readonly Rule[] = [
         ...changeRouting,
         approveCommand,
       ],
-    },
-  },
-  {
-    who: "Any application",
-    roles: [sender, consumer, requester],
-    cannot: {
       "approve a consumer outside its grant": payrollNames.map((name) => [
         onRow("PutItem", `approval#consumer:${name}`),
         payroll,
@@ -146,12 +140,8 @@ export const rules: readonly Rule[] = [
         ]),
         readUntagged,
       ],
+      "replace a large body": [replaceBody],
     },
-  },
-  {
-    who: "Any application",
-    roles: [sender, consumer, requester],
-    cannot: { "replace a large body": [replaceBody] },
   },
   {
     who: "A sender",
