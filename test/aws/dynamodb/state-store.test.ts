@@ -1,6 +1,7 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { describe, expect, test } from "vitest";
 import { toRowKey } from "../../../aws/dynamodb/rows.ts";
+import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import { brokerRow, brokerSummaryRow } from "../../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { DestinationRecord } from "../../../core/model/records.ts";
@@ -34,7 +35,7 @@ countersContract("DynamoDB", tables);
 test("stores a large broker record's summary in the partition that its readers are granted", async () => {
   const store = await tables();
   const config = { network: "n".repeat(5_000) } as BrokerConfig;
-  const fields = { version: 1 };
+  const fields = { version: 1, features: brokerFeatures };
   const value = { config, keys: [], peerKeys: {}, ...fields };
   const revision = await brokerRow(store).write(value, undefined);
   expect((await brokerSummaryRow(store).read())?.value).toStrictEqual({

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { brokerFeatures } from "../../../../core/broker/previous-release.ts";
 import { updateBrokerRecord } from "../../../../core/broker/state/broker-record.ts";
 import {
   summaryLifetimeMs,
@@ -43,7 +44,7 @@ async function deploy(fields: Partial<BrokerRecord> = {}) {
     );
   }
 
-  const record = { config: large, version: 0, countSettleMs, ...fields };
+  const record = { config: large, version: 0, features: brokerFeatures, countSettleMs, ...fields };
   await brokerRow(open()).write({ keys: [], peerKeys: {}, ...record }, undefined);
   const reader = open();
   await readBrokerRecord(reader);
@@ -84,8 +85,11 @@ test("a reader loads a new configuration once", async () => {
   }
 });
 
-test("a small record causes no call for a summary", async () => {
-  const { open, calls, checkRead } = await deploy({ config: small });
+test.each([
+  ["a small record", { config: small }],
+  ["a broker of an older version", { features: ["scheduled"] }],
+])("%s causes no call for a summary", async (_, fields) => {
+  const { open, calls, checkRead } = await deploy(fields);
   await change(open(), { closing: 1 });
   await tick(open());
   expect(new Set(calls)).toEqual(new Set(["read broker", "write broker"]));
@@ -197,16 +201,17 @@ test("a reader backs off from a throttled record, and resumes as soon as there i
 describe("with versions that write only the record", () => {
   test("the summary expires after a rollback", async () => {
     const { table, clock, checkRead } = await deploy();
-    await change(table, { version: 1 });
+    await change(table, { features: [] });
     clock.now += summaryLifetimeMs;
-    expect(await checkRead()).toEqual(["read summary", "read broker"]);
+    await checkRead();
+    expect(await checkRead()).toEqual(["read broker"]);
   });
 
   test("an upgrade starts the summary only after their last invocation", async () => {
     const { table, clock, open, checkRead } = await deploy();
-    await change(table, { version: 1 });
+    await change(table, { features: [] });
     clock.now += summaryLifetimeMs;
-    await change(open(), { version: clock.now });
+    await change(open(), { features: brokerFeatures, version: clock.now });
     await tick(open());
     await change(table, { closing: 1 });
     expect(await checkRead()).toContain("read broker");
