@@ -104,4 +104,4 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm ci --no-audit --no-fund
-      - run: npm run test:release -- --fresh-seeds --whole-matrix ${{ matrix.part }}
+      - run: npm run test:release -- --fresh-seeds ${{ matrix.part }}

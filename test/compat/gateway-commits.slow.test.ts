@@ -1,14 +1,5 @@
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { createConnection } from "../../client/connection/connection.ts";
-import { sweepOutbox } from "../../client/index.ts";
-import { decodeSent } from "../client/decode-sent.ts";
-import { FakeBroker } from "../client/fake-broker.ts";
+import { expect, test } from "vitest";
 import { startCommitTables } from "../gateway/jms/commit-table.ts";
-import { extractRelease, hasCommit, releases } from "../support/release.ts";
-import { importFrom } from "./support/checkout.ts";
 
 const createTable = await startCommitTables();
 
@@ -53,30 +44,3 @@ test("a gateway's commit keeps its stored names", async () => {
     gatewayFields: { timestamp: expect.any(Number), jmsMessageId: expect.any(String) },
   });
 });
-
-test.runIf(hasCommit(releases["0.6"]))(
-  "a sweep of 0.6 reports a gateway's commit, and leaves it whole for a current one",
-  async () => {
-    const checkout = realpathSync(mkdtempSync(join(tmpdir(), "spanmq-release-")));
-    onTestFinished(() => rmSync(checkout, { recursive: true }));
-    extractRelease(releases["0.6"], checkout);
-    const released = await importFrom(checkout, "client/index.ts");
-    const parts = await importFrom(checkout, "client/connection/connection.ts");
-    const { name, env, scan } = await leavePendingCommit();
-    const rows = await scan();
-    const broker = new FakeBroker();
-    const context = { ...broker.context, awsOptions: { env } };
-    const options = { table: name, minAgeMs: 0 };
-
-    const connection = parts.createConnection(context);
-    expect(await released.sweepOutbox({ ...options, connection })).toEqual({ sent: 0, unsent: 1 });
-    expect(broker.sent).toEqual([]);
-    expect(broker.problems.at(-1)?.message).toContain("upgrade SpanMQ to send it");
-    expect(await scan()).toEqual(rows);
-
-    await sweepOutbox({ ...options, connection: createConnection(context) });
-    expect(broker.sent.map(decodeSent)).toMatchObject(
-      Array(2).fill({ jmsMessageId: expect.stringMatching(/^ID:/), priority: 7 }),
-    );
-  },
-);

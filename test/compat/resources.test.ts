@@ -2,7 +2,17 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { latestVersion, releases } from "../support/release.ts";
 import { currentCheckout } from "./support/checkout.ts";
 import { readFixture } from "./support/fixtures.ts";
+import { formerKeys } from "./support/released-input.ts";
 import { type ResourcesByStack, synthesiseResources } from "./support/resources.ts";
+
+/** The former switches, and the policies, which have gained the safe defaults. */
+const changedSettings = [
+  ...formerKeys,
+  "SPANMQ_LEGACY_GROUP_IDS",
+  "SPANMQ_LEGACY_METRICS",
+  "destinationPolicies",
+  "policies",
+];
 
 let current: ResourcesByStack;
 
@@ -14,19 +24,24 @@ describe.each(Object.entries(releases))("since %s", (_version, commit) => {
   test.each(Object.entries(readFixture<ResourcesByStack>(commit, "resources")))(
     "stack %s keeps its logical ids, physical names, tags and environment",
     (stackName, released) => {
-      expect(current[stackName]).toMatchObject(allowMoreGaps(released) as object);
+      expect(current[stackName]).toMatchObject(toExpected(released) as object);
     },
   );
 });
 
-/** `notCovered` is advice for operators. A later version keeps each line, and may name more gaps. */
-function allowMoreGaps(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(allowMoreGaps);
+/**
+ * Leaves out the changed settings. `notCovered` is advice for operators, so a later version keeps
+ * each line, and may name more gaps.
+ */
+function toExpected(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(toExpected);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [
-      key,
-      key === "notCovered" ? expect.arrayContaining(item) : allowMoreGaps(item),
-    ]),
+    Object.entries(value)
+      .filter(([key]) => !changedSettings.includes(key))
+      .map(([key, item]) => [
+        key,
+        key === "notCovered" ? expect.arrayContaining(item) : toExpected(item),
+      ]),
   );
 }

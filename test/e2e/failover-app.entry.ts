@@ -1,5 +1,4 @@
-// The CDK app of the upgrade tests since 0.10. It adds a `RegionFailover` to the network's brokers,
-// and a `FunctionRelay` if the version has one.
+// The CDK app of the rolling upgrade. It adds a `RegionFailover` and a `FunctionRelay` to the brokers.
 // The context's `checkout` is the folder of the SpanMQ version that builds them.
 
 import { resolve } from "node:path";
@@ -12,12 +11,10 @@ const network = await infra.loadNetwork(process.cwd(), app.node.getContext("netw
 const stacks = infra.buildNetwork(app, network);
 const standby = infra.getBrokerStack(stacks, "eu");
 new infra.RegionFailover(standby, "FromUs", { network, from: "us", to: "eu" });
-if (infra.FunctionRelay) {
-  const primary = infra.getBrokerStack(stacks, "us");
-  const target = new lambda.Function(primary, "Target", {
-    runtime: lambda.Runtime.NODEJS_24_X,
-    handler: "index.handler",
-    code: lambda.Code.fromInline("exports.handler = async () => {};"),
-  });
-  primary.queue("relayed").addConsumer(new infra.FunctionRelay(primary, "Relay", { target }));
-}
+const primary = infra.getBrokerStack(stacks, "us");
+const target = new lambda.Function(primary, "Target", {
+  runtime: lambda.Runtime.NODEJS_24_X,
+  handler: "index.handler",
+  code: lambda.Code.fromInline("exports.handler = async () => {};"),
+});
+primary.queue("relayed").addConsumer(new infra.FunctionRelay(primary, "Relay", { target }));

@@ -5,22 +5,18 @@ import { pathToFileURL } from "node:url";
 /** The modules that these tests may load. Their paths are the same in each version that has them. */
 interface KnownModules {
   "admin/failover/handler.ts": typeof import("../../../admin/failover/handler.ts");
-  "admin/failover/telemetry.ts": typeof import("../../../admin/failover/telemetry.ts");
   "admin/index.ts": typeof import("../../../admin/index.ts");
   "cli/program.ts": typeof import("../../../cli/program.ts");
-  "client/connection/connection.ts": typeof import("../../../client/connection/connection.ts");
   "client/index.ts": typeof import("../../../client/index.ts");
-  "functions/telemetry/bridge.ts": typeof import("../../../functions/telemetry/bridge.ts");
-  "functions/telemetry/broker.ts": typeof import("../../../functions/telemetry/broker.ts");
-  "functions/telemetry/copies.ts": typeof import("../../../functions/telemetry/copies.ts");
-  "functions/telemetry/health.ts": typeof import("../../../functions/telemetry/health.ts");
-  "functions/telemetry/poller.ts": typeof import("../../../functions/telemetry/poller.ts");
-  "functions/telemetry/standby.ts": typeof import("../../../functions/telemetry/standby.ts");
+  "core/config/network.ts": typeof import("../../../core/config/network.ts");
   "gateway/index.ts": typeof import("../../../gateway/index.ts");
+  "infra/access/policy-document.ts": typeof import("../../../infra/access/policy-document.ts");
+  "infra/config/topology.ts": typeof import("../../../infra/config/topology.ts");
   "infra/index.ts": typeof import("../../../infra/index.ts");
-  "local/network.ts": typeof import("../../../local/network.ts");
+  "infra/network/read-network.ts": typeof import("../../../infra/network/read-network.ts");
+  "local/load-handler.ts": typeof import("../../../local/load-handler.ts");
   "local/runtime.ts": typeof import("../../../local/runtime.ts");
-  "scripts/package/layout.ts": typeof import("../../../scripts/package/layout.ts");
+  "local/synthesise.ts": typeof import("../../../local/synthesise.ts");
 }
 
 /** The root of this repository. The generator passes the root of the release instead. */

@@ -58,7 +58,7 @@ export class Compiler {
   }
 }
 
-export function getModule({ checker, program }: Project, file: string): TypeSymbol {
+function getModule({ checker, program }: Project, file: string): TypeSymbol {
   const source = program.getSourceFile(file);
   const module = source && checker.getSymbolAtLocation(source);
   if (!module) throw new Error(`${file} is not a module. If it has moved, update its path.`);

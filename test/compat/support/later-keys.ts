@@ -1,4 +1,4 @@
-import type { NetworkInput } from "../../../infra/index.ts";
+import type { ReleasedInput } from "./released-input.ts";
 
 const account = "111111111111";
 const key = `arn:aws:kms:us-east-1:${account}:key/11111111-2222-3333-4444-555555555555`;
@@ -23,7 +23,7 @@ const meshBridges = ["a", "b", "c"].flatMap((from, _index, all) =>
 );
 
 /** A network with the keys and kinds of resources that 0.2 added. */
-export const laterKeys: NetworkInput = {
+export const laterKeys: ReleasedInput = {
   network: "later",
   headerEncoding: "base64",
   deployment: { tags: { team: "orders" }, logLevel: "warn", logRetentionDays: 7 },

@@ -10,7 +10,7 @@ import { describeWrites } from "./written-formats.ts";
 
 const common = { account, subscriptionGrace: 0, topics: ["feed.fifo", "VirtualTopic.sales"] };
 
-const configuration: NetworkInput = {
+export const laterConfiguration: NetworkInput = {
   network: "compat",
   brokers: {
     us: {
@@ -52,8 +52,11 @@ export const laterSubscriptions = [
 ] as const;
 
 /** Stops a network in the middle of the work that uses the formats added after 0.1. */
-export function runLaterWriteScenario(checkout: string): Promise<Omit<WriteResult, "events">> {
-  return SteppedNetwork.run(getLaterOptions(checkout), async (network) => {
+export function runLaterWriteScenario(
+  checkout: string,
+  configuration: NetworkInput = laterConfiguration,
+): Promise<Omit<WriteResult, "events">> {
+  return SteppedNetwork.run({ ...getLaterOptions(checkout), configuration }, async (network) => {
     for (const broker of brokers) await network.deploy(broker, "Create");
     await network.runFor(4);
     await network.tick();
@@ -76,7 +79,7 @@ export function runLaterWriteScenario(checkout: string): Promise<Omit<WriteResul
 /** The emulators of 0.2 return one message of a FIFO group at a time, which never fills a pack. */
 export function getLaterOptions(checkout: string): SteppedNetworkOptions {
   const brokerCheckouts = { us: checkout, eu: checkout };
-  return { checkout: currentCheckout, brokerCheckouts, configuration };
+  return { checkout: currentCheckout, brokerCheckouts, configuration: laterConfiguration };
 }
 
 export function sendBridgeCommand(network: SteppedNetwork, command: string): Promise<unknown> {

@@ -1,10 +1,10 @@
-import type { NetworkInput } from "../../../infra/index.ts";
 import { account, regions } from "./queues.ts";
+import type { ReleasedBroker, ReleasedInput } from "./released-input.ts";
 
-type BrokerKeys = Omit<NetworkInput["brokers"][string], "region">;
+type BrokerKeys = Omit<ReleasedBroker, "region">;
 
 /** Returns a network of the two linked brokers. */
-export function configurePair(us: BrokerKeys, eu: BrokerKeys = us): NetworkInput {
+export function configurePair(us: BrokerKeys, eu: BrokerKeys = us): ReleasedInput {
   return {
     network: "compat",
     brokers: {

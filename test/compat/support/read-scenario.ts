@@ -26,13 +26,15 @@ const remoteQueues = [
 ];
 
 /** Loads stored state, deploys the checkout's version over it, and consumes every message. */
-export function runReadScenario(checkout: string, snapshot: Snapshot): Promise<ReadResult> {
+export function runReadScenario(
+  checkout: string,
+  snapshot: Snapshot,
+  upgrade: (network: SteppedNetwork) => Promise<void> = upgradeTogether,
+): Promise<ReadResult> {
   const options = { checkout, configuration, startMs: snapshot.takenAtMs };
   return SteppedNetwork.run(options, async (network) => {
     await restoreSnapshot(network, snapshot);
-    // CloudFormation replaces the functions before it updates the configuration row.
-    await network.runFor(2);
-    for (const broker of brokers) await network.deploy(broker, "Update");
+    await upgrade(network);
     // Stored claims, the open breaker and the rate window end with time.
     for (let minute = 0; minute < 3; minute += 1) {
       network.advanceClock(60_000);
@@ -58,6 +60,12 @@ export function runReadScenario(checkout: string, snapshot: Snapshot): Promise<R
       once: await handleOnce(network, checkout),
     };
   });
+}
+
+/** CloudFormation replaces the functions before it updates the configuration row. */
+async function upgradeTogether(network: SteppedNetwork): Promise<void> {
+  await network.runFor(2);
+  for (const broker of brokers) await network.deploy(broker, "Update");
 }
 
 async function consumeEverything(network: SteppedNetwork): Promise<Inbox> {

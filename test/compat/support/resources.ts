@@ -4,6 +4,7 @@ import type { NetworkInput } from "../../../infra/index.ts";
 import type { Version } from "../../support/release.ts";
 import { importFrom, requireCdk } from "./checkout.ts";
 import { laterKeys } from "./later-keys.ts";
+import { type ReleasedInput, toInputOf } from "./released-input.ts";
 import { keysSince03 } from "./since-0.3/keys.ts";
 import { keysSince04 } from "./since-0.4/keys.ts";
 import { keysSince05 } from "./since-0.5/keys.ts";
@@ -13,6 +14,7 @@ import { addStacksSince08 } from "./since-0.8/stacks.ts";
 import { addStacksSince09 } from "./since-0.9/stacks.ts";
 import { addStacksSince010 } from "./since-0.10/stacks.ts";
 import { addStacksSince011 } from "./since-0.11/stacks.ts";
+import { addStacksSince012 } from "./since-0.12/stacks.ts";
 import { synthesiseApp } from "./stacks.ts";
 
 /** Stack name to logical id to the properties that identify the resource. */
@@ -127,6 +129,8 @@ export async function synthesiseResources(
     await addStacksSince010(checkout, app);
     if (version === "0.10") return;
     await addStacksSince011(checkout, app);
+    if (version === "0.11") return;
+    await addStacksSince012(checkout, app);
   });
   for (const { name, template } of synthesised) {
     const resources = Object.entries<Resource>(template.Resources);
@@ -140,7 +144,9 @@ export async function synthesiseResources(
 async function addStacks(checkout: string, app: App): Promise<void> {
   const { Stack, aws_lambda: lambda, aws_sns: sns, aws_sqs: sqs } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  const brokers = infra.buildNetwork(app, infra.readNetwork(network), { alarmAfterSeconds: 300 });
+  const brokers = infra.buildNetwork(app, infra.readNetwork(toInputOf(checkout, network)), {
+    alarmAfterSeconds: 300,
+  });
   const us = brokers.find(({ broker }) => broker === "us");
   const stack = new Stack(app, "Application", {
     env: { region: "us-east-1", account: "111111111111" },
@@ -164,7 +170,7 @@ async function addStacks(checkout: string, app: App): Promise<void> {
 async function addLaterStacks(checkout: string, app: App): Promise<void> {
   const { Stack, aws_sns: sns, aws_sqs: sqs } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  infra.buildNetwork(app, infra.readNetwork(laterKeys));
+  infra.buildNetwork(app, infra.readNetwork(toInputOf(checkout, laterKeys)));
   const stack = new Stack(app, "LaterApplication", {
     env: { region: "us-east-1", account: "111111111111" },
   });
@@ -187,12 +193,12 @@ async function addLaterStacks(checkout: string, app: App): Promise<void> {
 async function addNetworkWithFunctions(
   checkout: string,
   app: App,
-  input: NetworkInput,
+  input: ReleasedInput,
   stackName: string,
 ): Promise<void> {
   const { Stack, aws_lambda: lambda } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  const brokers = infra.buildNetwork(app, infra.readNetwork(input));
+  const brokers = infra.buildNetwork(app, infra.readNetwork(toInputOf(checkout, input)));
   const us = brokers.find(({ broker }) => broker === "us");
   const stack = new Stack(app, stackName, {
     env: { region: "us-east-1", account: "111111111111" },
@@ -209,7 +215,7 @@ async function addNetworkWithFunctions(
 async function addStacksSince05(checkout: string, app: App): Promise<void> {
   const { Duration, Stack, aws_lambda: lambda } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  const brokers = infra.buildNetwork(app, infra.readNetwork(keysSince05));
+  const brokers = infra.buildNetwork(app, infra.readNetwork(toInputOf(checkout, keysSince05)));
   const us = brokers.find(({ broker }) => broker === "us");
   const stack = new Stack(app, "FifthApplication", {
     env: { region: "us-east-1", account: "111111111111" },
@@ -229,7 +235,7 @@ async function addStacksSince05(checkout: string, app: App): Promise<void> {
 async function addStacksSince06(checkout: string, app: App): Promise<void> {
   const { Stack, aws_ecs: ecs } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
-  const network = infra.readNetwork(keysSince06);
+  const network = infra.readNetwork(toInputOf(checkout, keysSince06));
   const eu = infra.buildNetwork(app, network).find(({ broker }) => broker === "eu");
   const stack = new Stack(app, "SixthApplication", {
     env: { region: "eu-west-1", account: "111111111111" },

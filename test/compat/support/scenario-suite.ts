@@ -2,17 +2,13 @@ import { test } from "vitest";
 import { releases, type Version } from "../../support/release.ts";
 import { currentCheckout } from "./checkout.ts";
 import { readFixture } from "./fixtures.ts";
-import { readScenario, type Scenario, type ScenarioState } from "./scenario.ts";
+import { readScenario, type ScenarioState } from "./scenario.ts";
 import { scenariosByVersion } from "./scenarios.ts";
 
 /** Tests that the current code finishes the work that a release left in each feature scenario. */
 export function testScenarioState(version: Version): void {
-  testScenarioStateOf(releases[version], scenariosByVersion[version]);
-}
-
-export function testScenarioStateOf(commit: string, scenarios: readonly Scenario[]): void {
-  test.for(scenarios)("$claim", async (scenario) => {
-    const state = readFixture<ScenarioState>(commit, `${scenario.name}-state`);
+  test.for(scenariosByVersion[version])("$claim", async (scenario) => {
+    const state = readFixture<ScenarioState>(releases[version], `${scenario.name}-state`);
     await readScenario(scenario, { checkout: currentCheckout }, state);
   });
 }

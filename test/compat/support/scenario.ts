@@ -1,8 +1,9 @@
 import { expect } from "vitest";
 import type { SpanMqMessage } from "../../../client/index.ts";
-import type { NetworkInput } from "../../../infra/index.ts";
+import type { Version } from "../../support/release.ts";
 import { collectInto, type Inbox } from "./inbox.ts";
 import { type Broker, brokers, queueUrl, takeAll } from "./queues.ts";
+import type { ReleasedInput } from "./released-input.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "./snapshot.ts";
 import { SteppedNetwork, type SteppedNetworkOptions } from "./stepped-network.ts";
 import { describeWrites } from "./written-formats.ts";
@@ -16,11 +17,13 @@ export interface Scenario {
   readonly name: string;
   /** What `finish` proves. It is the title of a test. */
   readonly claim: string;
-  readonly configuration: NetworkInput;
+  readonly configuration: ReleasedInput;
   /** The earlier network that a broker still runs during `start`. Its stack has the later resources. */
-  readonly firstDeployments?: Partial<Record<Broker, NetworkInput>>;
+  readonly firstDeployments?: Partial<Record<Broker, ReleasedInput>>;
   /** `start` depends on the steps of the release's code, so the current code only finishes it. */
   readonly startsOnlyInRelease?: true;
+  /** The last release that can leave this state. By default, every later one can. */
+  readonly lastVersion?: Version;
   /** How many messages the brokers must dead-letter during `finish`. By default, none. */
   readonly deadLetterCount?: number;
   /** Creates the application's tables before `start` and before `finish`. Name them `app-…`. */

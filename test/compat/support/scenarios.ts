@@ -33,9 +33,14 @@ import { historyScenario } from "./since-0.11/history.ts";
 import {
   stoppedBacklogScenario,
   stoppedCountScenario,
+  stoppedRecentScenario,
+  stoppedRefusalScenario,
   stoppedScanScenario,
 } from "./since-0.11/stopped-jobs.ts";
 import { undeployedScenario } from "./since-0.11/undeployed.ts";
+import { recopiedScenario } from "./since-0.12/recopied.ts";
+import { sqsEndpointScenario } from "./since-0.12/sqs-endpoint.ts";
+import { standbyTrialScenario } from "./since-0.12/standby-trial.ts";
 
 const since03 = [
   journalScenario,
@@ -67,6 +72,13 @@ const since011 = [
   stoppedBacklogScenario,
   stoppedScanScenario,
 ];
+const since012 = [
+  stoppedRefusalScenario,
+  stoppedRecentScenario,
+  sqsEndpointScenario,
+  recopiedScenario,
+  standbyTrialScenario,
+];
 
 const addedByVersion: Partial<Record<Version, readonly Scenario[]>> = {
   "0.3": since03,
@@ -78,13 +90,17 @@ const addedByVersion: Partial<Record<Version, readonly Scenario[]>> = {
   "0.9": since09,
   "0.10": since010,
   "0.11": since011,
+  "0.12": since012,
 };
 
 /** The scenarios that each release can run. */
 export const scenariosByVersion = Object.fromEntries(
   listVersionsSince("0.1").map((version, index, versions) => [
     version,
-    versions.slice(0, index + 1).flatMap((each) => addedByVersion[each] ?? []),
+    versions
+      .slice(0, index + 1)
+      .flatMap((each) => addedByVersion[each] ?? [])
+      .filter(({ lastVersion = version }) => versions.indexOf(lastVersion) >= index),
   ]),
 ) as Record<Version, Scenario[]>;
 
@@ -92,31 +108,3 @@ export const scenariosByVersion = Object.fromEntries(
 export function listRepeatableScenarios(version: Version): Scenario[] {
   return scenariosByVersion[version].filter(({ startsOnlyInRelease }) => !startsOnlyInRelease);
 }
-
-/** Returns the release that introduced a scenario. */
-export function findFirstVersion(scenario: Scenario): Version | undefined {
-  return listVersionsSince("0.1").find((version) => scenariosByVersion[version].includes(scenario));
-}
-
-/** The commit of format 19 lacks a key that the `edition` scenario sets. */
-export const scenariosOfFormat19 = scenariosByVersion["0.6"].filter(
-  (scenario) => scenario !== editionScenario,
-);
-
-/** What format 27 adds to the format of 0.9. */
-export const scenariosOfFormat27 = [sharedEventScenario];
-
-/** Format 28 adds the row of a `RegionFailover`. */
-export const scenariosOfFormat28 = [failoverScenario];
-
-/** Format 30 adds the failover's `endAfterMs`. */
-export const scenariosOfFormat30 = [automaticFailoverScenario];
-
-/** Format 31 adds the count of a page's scheduled copies, and the ages in a journal's summary. */
-export const scenariosOfFormat31 = [journalScenario, historyScenario];
-
-/** Format 32 adds `alsoDeclared` to the configuration, and `declaredAt` to demand. */
-export const scenariosOfFormat32 = [historyScenario];
-
-/** Format 33 adds `nonCreatableAt` to the configuration, and `nonCreatable` to a probe. */
-export const scenariosOfFormat33 = [undeployedScenario];

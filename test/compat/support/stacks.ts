@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { App } from "aws-cdk-lib";
-import type { NetworkInput } from "../../../infra/index.ts";
 import type { startRuntime } from "../../../local/runtime.ts";
 import { importFrom, requireCdk } from "./checkout.ts";
+import { type ReleasedInput, toInputOf } from "./released-input.ts";
 
 type Stack = Parameters<typeof startRuntime>[0][number];
 type Resources = Stack["template"]["Resources"];
@@ -47,10 +47,11 @@ const synthesised = new Map<string, Promise<readonly Stack[]>>();
 
 export async function synthesiseIdleStack(
   checkout: string,
-  input: NetworkInput,
+  released: ReleasedInput,
   broker: string,
 ): Promise<IdleStack> {
   const { buildNetwork, readNetwork } = await importFrom(checkout, "infra/index.ts");
+  const input = toInputOf(checkout, released);
   const key = JSON.stringify([checkout, input]);
   const stacks =
     synthesised.get(key) ?? synthesiseApp(checkout, (app) => buildNetwork(app, readNetwork(input)));

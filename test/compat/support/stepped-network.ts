@@ -8,8 +8,8 @@ import { PutParameterCommand } from "@aws-sdk/client-ssm";
 import type { SQSBatchResponse } from "aws-lambda";
 import type { AdminClient } from "../../../admin/index.ts";
 import type { Client, ConnectOptions } from "../../../client/index.ts";
-import type { NetworkInput } from "../../../infra/index.ts";
 import { getFunctionAccessKey } from "../../../local/http/function-key.ts";
+import type { Environment, Handler } from "../../../local/lambda/functions.ts";
 import type { InvocationContext } from "../../../local/lambda/invocation.ts";
 import type { Runtime } from "../../../local/runtime.ts";
 import { importFrom } from "./checkout.ts";
@@ -27,11 +27,12 @@ import {
   resourceArn,
   toLambdaRecord,
 } from "./queues.ts";
+import type { ReleasedInput } from "./released-input.ts";
 import { type IdleStack, synthesiseIdleStack } from "./stacks.ts";
 
 export interface SteppedNetworkOptions {
   /** A network named `compat` with the brokers `us` and `eu`. */
-  readonly configuration: NetworkInput;
+  readonly configuration: ReleasedInput;
   /** The checkout that provides the emulators, and each broker's code unless overridden. */
   readonly checkout: string;
   readonly brokerCheckouts?: Partial<Record<Broker, string>>;
@@ -87,6 +88,7 @@ export class SteppedNetwork {
   readonly originalIds = new Map<string | undefined, string>();
   readonly #options: SteppedNetworkOptions;
   readonly #stacks = new Map<Broker, IdleStack>();
+  readonly #checkouts: Partial<Record<Broker, string>>;
   readonly #pendingInvocations: Call[] = [];
   readonly #cleanups: (() => unknown)[] = [];
   #clientTurn = Promise.withResolvers<void>();
@@ -110,6 +112,7 @@ export class SteppedNetwork {
 
   private constructor(options: SteppedNetworkOptions) {
     this.#options = options;
+    this.#checkouts = { ...options.brokerCheckouts };
   }
 
   get telemetry(): readonly Record<string, unknown>[] {
@@ -117,7 +120,12 @@ export class SteppedNetwork {
   }
 
   checkoutOf(broker: Broker): string {
-    return this.#options.brokerCheckouts?.[broker] ?? this.#options.checkout;
+    return this.#checkouts[broker] ?? this.#options.checkout;
+  }
+
+  /** Gives a broker's functions another version's code, and leaves its resources as they are. */
+  replaceCode(broker: Broker, checkout: string): void {
+    this.#checkouts[broker] = checkout;
   }
 
   /** SDK clients that bypass the proxy. */
@@ -318,27 +326,32 @@ export class SteppedNetwork {
     const stacks = [...this.#stacks.values()].map(({ stack }) => stack);
     this.#runtime = await startRuntime(stacks, {
       tick: false,
-      load: async (entry) => ({
-        create: async (environment) => {
-          const broker = environment.AWS_REGION === regions.us ? "us" : "eu";
-          const { create } = await import(pathToFileURL(join(this.checkoutOf(broker), entry)).href);
-          const handler = await create({
-            ...environment,
-            ...this.environment(broker),
-            AWS_ACCESS_KEY_ID: getFunctionAccessKey(
-              regions[broker],
-              environment.AWS_LAMBDA_FUNCTION_NAME ?? "spanmq-function",
-            ),
-          });
-          return (event, context) => handler(event, this.#limitTimeChecks(context));
-        },
-      }),
+      load: async (entry) => ({ create: (environment) => this.#createHandler(entry, environment) }),
     });
     this.#cleanups.push(() => this.#runtime.stop());
     const proxy = await startProxy({ ...this.#runtime.endpoints }, (call) => this.#intercept(call));
     this.#proxyUrl = proxy.url;
     this.#cleanups.push(proxy.stop);
     for (const broker of brokers) await this.#putSigningKey(broker);
+  }
+
+  #createHandler(entry: string, environment: Environment): Handler {
+    const broker = environment.AWS_REGION === regions.us ? "us" : "eu";
+    const name = environment.AWS_LAMBDA_FUNCTION_NAME ?? "spanmq-function";
+    const handlers = new Map<string, Handler>();
+    return async (event, context) => {
+      const checkout = this.checkoutOf(broker);
+      const { create } = await import(pathToFileURL(join(checkout, entry)).href);
+      const handler: Handler =
+        handlers.get(checkout) ??
+        (await create({
+          ...environment,
+          ...this.environment(broker),
+          AWS_ACCESS_KEY_ID: getFunctionAccessKey(regions[broker], name),
+        }));
+      handlers.set(checkout, handler);
+      return handler(event, this.#limitTimeChecks(context));
+    };
   }
 
   #limitTimeChecks(context: InvocationContext): InvocationContext {

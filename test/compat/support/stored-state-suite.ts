@@ -57,29 +57,29 @@ const laterBodies = {
   "fed on feed.fifo": ["fed 1", "fed 2", "fed 3"],
 };
 
-interface Differences {
-  /** Replaces the expected bodies of some consumers. */
-  readonly bodies?: Record<string, string[]>;
-  /** A consumer of messages that get their ids during the read scenario, not from the fixture. */
-  readonly newIdsAt?: string;
+/** Checks that the current code opens what `commit` stored in the write scenario. */
+export function testStoredState(commit: string): void {
+  testStoredMessages(commit);
+  testQueuedEvents(commit);
 }
 
-/** Checks that the current code opens what `commit` stored in the write scenario. */
-export function testStoredState(commit: string, differences: Differences = {}): void {
+/** @param upgrade Replaces the deployment of both brokers at once. */
+export function testStoredMessages(
+  commit: string,
+  upgrade?: (network: SteppedNetwork) => Promise<void>,
+): void {
   const snapshot = readFixture<Snapshot>(commit, "stored-state");
   const released = readFixture<ReadResult>(commit, "received-messages");
   let current: ReadResult;
   beforeAll(async () => {
-    current = await runReadScenario(currentCheckout, snapshot);
+    current = await runReadScenario(currentCheckout, snapshot, upgrade);
   });
 
-  test.each(Object.entries({ ...expectedBodies, ...differences.bodies }))(
+  test.each(Object.entries(expectedBodies))(
     "%s receives each message once and intact",
     (consumer, bodies) => {
       expect(current.received[consumer]?.map(({ text }) => text)).toEqual(bodies);
-      expect(current.received[consumer]).toMatchObject(
-        listExpected(released, consumer, differences),
-      );
+      expect(current.received[consumer]).toMatchObject(listExpected(released, consumer));
     },
   );
 
@@ -96,8 +96,11 @@ export function testStoredState(commit: string, differences: Differences = {}): 
   test("once skips a message that the earlier version handled", () => {
     expect(current.once).toMatchObject({ skipped: "duplicate" });
   });
+}
 
+function testQueuedEvents(commit: string): void {
   test("control decodes every event that the earlier version sent", async () => {
+    const snapshot = readFixture<Snapshot>(commit, "stored-state");
     const options = { checkout: currentCheckout, configuration, startMs: snapshot.takenAtMs };
     await SteppedNetwork.run(options, async (network) => {
       await restoreSnapshot(network, snapshot);
@@ -122,7 +125,7 @@ export function testStoredState(commit: string, differences: Differences = {}): 
 }
 
 /** Checks that the current code opens what `commit` stored in the later write scenario. */
-export function testLaterStoredState(commit: string, differences: Differences = {}): void {
+export function testLaterStoredState(commit: string): void {
   const released = readFixture<LaterReadResult>(commit, "later-received-messages");
   let current: LaterReadResult;
   beforeAll(async () => {
@@ -130,13 +133,11 @@ export function testLaterStoredState(commit: string, differences: Differences = 
     current = await runLaterReadScenario(currentCheckout, snapshot);
   });
 
-  test.each(Object.entries({ ...laterBodies, ...differences.bodies }))(
+  test.each(Object.entries(laterBodies))(
     "%s receives each message once and intact",
     (consumer, bodies) => {
       expect(current.received[consumer]?.map(({ text }) => text)).toEqual(bodies);
-      expect(current.received[consumer]).toMatchObject(
-        listExpected(released, consumer, differences),
-      );
+      expect(current.received[consumer]).toMatchObject(listExpected(released, consumer));
     },
   );
 
@@ -162,13 +163,10 @@ export function testLaterStoredState(commit: string, differences: Differences = 
   });
 }
 
-function listExpected(
-  { received }: Pick<ReadResult, "received">,
-  consumer: string,
-  { newIdsAt }: Differences,
-): object[] {
-  const ignored = consumer === newIdsAt ? ["id", "burial", "deadLetterId"] : [];
-  return (received[consumer] ?? []).map((message) =>
-    Object.fromEntries(Object.entries(message).filter(([field]) => !ignored.includes(field))),
+/** The releases also showed a dead letter's id as `burial`, and 0.1 only under that name. */
+function listExpected({ received }: Pick<ReadResult, "received">, consumer: string): object[] {
+  const messages: { readonly text: string; readonly burial?: string }[] = received[consumer] ?? [];
+  return messages.map(({ burial, ...message }) =>
+    burial === undefined ? message : { ...message, deadLetterId: burial },
   );
 }

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { listVersionsSince, type Version } from "../../support/release.ts";
 import { Compiler, listExportedTypes } from "./compiler.ts";
 import { describeData } from "./data-shape.ts";
 import type { Surface } from "./surface.ts";
@@ -38,24 +39,26 @@ const definitionsSince05: Definitions = {
   "pending outputs": ["client/connection/commit-store.ts", "PendingOutputs"],
 };
 
+interface TypeGroup {
+  readonly fixture: string;
+  /** The first release that has these types. */
+  readonly since: Version;
+  readonly types: Definitions;
+}
+
+const groups: readonly TypeGroup[] = [
+  { fixture: "stored-types", since: "0.2", types: definitions },
+  { fixture: "0.3-stored-types", since: "0.3", types: definitionsSince03 },
+  { fixture: "0.4-stored-types", since: "0.4", types: definitionsSince04 },
+  { fixture: "0.5-stored-types", since: "0.5", types: definitionsSince05 },
+];
+
+export function listTypeGroups(version: Version): TypeGroup[] {
+  return groups.filter(({ since }) => listVersionsSince(since).includes(version));
+}
+
 /** Describes every field and value that a format can have, however rarely it is written. */
-export function readStoredTypes(checkout: string): Record<string, Surface> {
-  return readTypes(checkout, definitions);
-}
-
-export function readStoredTypesSince03(checkout: string): Record<string, Surface> {
-  return readTypes(checkout, definitionsSince03);
-}
-
-export function readStoredTypesSince04(checkout: string): Record<string, Surface> {
-  return readTypes(checkout, definitionsSince04);
-}
-
-export function readStoredTypesSince05(checkout: string): Record<string, Surface> {
-  return readTypes(checkout, definitionsSince05);
-}
-
-function readTypes(checkout: string, types: Definitions): Record<string, Surface> {
+export function readStoredTypes(checkout: string, { types }: TypeGroup): Record<string, Surface> {
   using compiler = new Compiler();
   const project = compiler.open(Object.values(types).map(([file]) => join(checkout, file)));
   const formats = Object.entries(types).map(([format, [file, name]]) => {

@@ -142,7 +142,9 @@ export async function handleOnce(network: SteppedNetwork, checkout: string): Pro
     env: network.environment("us"),
   });
   const handle = once(() => {}, { store, handlerTimeout: 1_000 });
-  return handle({ id: "message", burial: "copy", destination: "queue://billing" });
+  // Version 0.1 knows the dead letter's id only as `burial`.
+  const message = { id: "message", burial: "copy", deadLetterId: "copy" };
+  return handle({ ...message, destination: "queue://billing" });
 }
 
 async function subscribeAndDisconnect(network: SteppedNetwork): Promise<void> {

@@ -35,7 +35,7 @@ export function describeWrites(
     ...documents.map(sampleTelemetry),
   ];
   const formats = new Map<string, Set<string>>();
-  const digests = mapToReleasedDigests(samples);
+  const digests = maskCorrectDigests(samples);
   for (const [format, value] of samples) {
     const lines = formats.get(format) ?? new Set();
     for (const line of describeValue("", value)) lines.add(digests.get(line) ?? line);
@@ -45,19 +45,14 @@ export function describeWrites(
   return Object.fromEntries(names.map((name) => [name, [...(formats.get(name) ?? [])].sort()]));
 }
 
-/**
- * A summary has the digest of its broker record, whose configuration has gained `alsoDeclared`.
- * Maps each correct digest's line to that of the same record without the field, as releases wrote it.
- */
-function mapToReleasedDigests(samples: readonly Sample[]): Map<string, string> {
+/** A summary has the digest of its broker record. Maps each correct digest's line to a fixed one. */
+function maskCorrectDigests(samples: readonly Sample[]): Map<string, string> {
   const lines = new Map<string, string>();
   for (const [format, row] of samples) {
     if (format !== "row broker") continue;
     const { slice: config, keys, peerKeys } = (row as { v: Record<string, object> }).v;
-    if (!config) continue;
-    const toLine = (each: object) =>
-      `v.content.digest = ${sha256(JSON.stringify([each, keys, peerKeys]))}`;
-    lines.set(toLine(config), toLine({ ...config, alsoDeclared: undefined }));
+    const digest = sha256(JSON.stringify([config, keys, peerKeys]));
+    lines.set(`v.content.digest = ${digest}`, "v.content.digest = that of the record");
   }
   return lines;
 }
@@ -124,7 +119,7 @@ function sampleScheduledRow({ pk, sk, v, ...fields }: Record<string, unknown>): 
   return [`row ${kind}`, { ...fields, ...keys, v: JSON.parse(value) }];
 }
 
-/** `rare-names` covers the fields of the objects. */
+/** `stored-types` covers the fields of the objects. */
 function sampleObjects(buckets: Buckets): Sample[] {
   return Object.entries(buckets).flatMap(([bucket, objects]) =>
     Object.keys(objects).map((key): Sample => {

@@ -24,16 +24,16 @@ export const failoverScenario: Scenario = {
 };
 
 async function start(network: SteppedNetwork): Promise<SentIds> {
-  await invoke(network, "suspend");
+  await invokeFailover(network, "suspend");
   return {};
 }
 
 async function finish(network: SteppedNetwork): Promise<void> {
   await upgradeBrokers(network);
-  expect(await invoke(network, "check")).toEqual({ state: "standby", mode: "suspended" });
+  expect(await invokeFailover(network, "check")).toEqual({ state: "standby", mode: "suspended" });
 }
 
-async function invoke(network: SteppedNetwork, action: string): Promise<unknown> {
+export async function invokeFailover(network: SteppedNetwork, action: string): Promise<unknown> {
   const module = await importFrom(network.checkoutOf("eu"), "admin/failover/handler.ts");
   const env = { ...network.environment("eu"), SPANMQ_FAILOVER: JSON.stringify(settings) };
   const handler = module.createFailoverHandler(env, async () => true);

@@ -1,10 +1,10 @@
 // A standby's journal of a quarter of an hour, and what a promotion must recover from it.
 
 import { expect } from "vitest";
-import type { NetworkInput } from "../../../../infra/index.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../inbox.ts";
 import { configurePair } from "../pair.ts";
 import type { Broker } from "../queues.ts";
+import type { ReleasedInput } from "../released-input.ts";
 import {
   expectOriginalIds,
   listTexts,
@@ -15,7 +15,7 @@ import {
 } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 
-type Consumers = NonNullable<NetworkInput["brokers"][string]["consumers"]>;
+type Consumers = NonNullable<ReleasedInput["brokers"][string]["consumers"]>;
 
 /** The primary consumes nothing of `orders` and `books.fifo`, and most of `invoices`. */
 const queues = ["orders", "books.fifo", "invoices"];
@@ -41,7 +41,7 @@ export const historyScenario: Scenario = {
 };
 
 /** @param consumers The consumers that the primary declares. */
-export function configureHistory(consumers: Consumers = []): NetworkInput {
+export function configureHistory(consumers: Consumers = []): ReleasedInput {
   const declared = { queues, topics: ["prices"] };
   const destinationPolicies = ["queue://orders", "queue://books.fifo", "queue://invoices"]
     .concat("topic://prices")
@@ -52,8 +52,10 @@ export function configureHistory(consumers: Consumers = []): NetworkInput {
 /**
  * Leaves a page for each round of each destination. Unfolded segments hold the last round, and the
  * receipts of `invoices` and the subscription `ticker` for the earlier pages.
+ *
+ * @param gapMinutes The time between the old rounds and the last two.
  */
-export async function writeHistory(network: SteppedNetwork): Promise<SentIds> {
+export async function writeHistory(network: SteppedNetwork, gapMinutes = 12): Promise<SentIds> {
   const ids: SentIds = {};
   const producer = await network.connect("us");
   await readSubscriptions(network, "us", ["history", "ticker"]);
@@ -73,7 +75,7 @@ export async function writeHistory(network: SteppedNetwork): Promise<SentIds> {
     await network.tickFor(1);
   }
   await network.invoke("eu", "standby", { task: "maintain" });
-  await network.tickFor(12);
+  await network.tickFor(gapMinutes);
   await sendRound("recent");
   await network.invoke("eu", "standby", { task: "maintain" });
 

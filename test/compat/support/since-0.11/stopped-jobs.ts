@@ -9,9 +9,9 @@ import { type Scenario, type SentIds, takeBodies } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 import { configureHistory, expectOpenMessagesOnce, openRounds, writeHistory } from "./history.ts";
 
-/** Enough for a step to make some progress, and too few for all pages of a destination. */
-const timeChecksPerStep = 4;
-const maxSteps = 100;
+/** With fewer, an invocation aborts its first calls. */
+const minTimeChecks = 4;
+const maxSteps = 200;
 
 export const stoppedCountScenario: Scenario = {
   name: "stopped-count",
@@ -26,12 +26,31 @@ export const stoppedCountScenario: Scenario = {
     },
   ]),
   startsOnlyInRelease: true,
-  start: (network) => promoteUntil(network, (job) => job.phase === "flushing" && isScanning(job)),
+  lastVersion: "0.11",
+  start: (network) => promoteUntil(network, isCounting),
   async finish(network, ids): Promise<void> {
     await finishJob(network);
     const bodies = await takeBodies(network, "eu", "s-durable-app-ledger-prices");
     expect(bodies.sort()).toEqual([...openRounds.map((round) => `prices ${round}`), "read"]);
     await expectOpenMessagesOnce(network, ids);
+  },
+};
+
+/** Since 0.12, a promotion counts a topic only for a subscription that can make it refuse. */
+export const stoppedRefusalScenario: Scenario = {
+  name: "stopped-refusal",
+  claim: "a promotion that was counting a subscription without receipts still refuses",
+  configuration: configureHistory([
+    { destination: "topic://prices", clientID: "app", subscriptionName: "ledger" },
+  ]),
+  startsOnlyInRelease: true,
+  start: (network) => promoteUntil(network, isCounting),
+  async finish(network): Promise<void> {
+    const job = await runToEnd(network);
+    expect(job?.why).toContain("--since");
+    const ledger = job?.subscriptions?.find(({ needsSince }) => needsSince);
+    expect(ledger).toMatchObject({ total: openRounds.length + 1, sent: 0 });
+    expect(await takeBodies(network, "eu", "q-orders")).toEqual([]);
   },
 };
 
@@ -44,6 +63,16 @@ export const stoppedBacklogScenario: Scenario = {
   finish,
 };
 
+/** Version 0.12 added this pass, which comes before the scan. */
+export const stoppedRecentScenario: Scenario = {
+  name: "stopped-recent",
+  claim: "a promotion continues from the middle of its pass over a topic's last minutes",
+  configuration: configureHistory(),
+  startsOnlyInRelease: true,
+  start: (network) => promoteUntil(network, ({ state }) => state?.recentPass?.cursor !== undefined, 1),
+  finish,
+};
+
 export const stoppedScanScenario: Scenario = {
   name: "stopped-scan",
   claim: "a promotion continues from the middle of the scan that recovers its subscriptions",
@@ -52,6 +81,10 @@ export const stoppedScanScenario: Scenario = {
   start: (network) => promoteUntil(network, (job) => job.phase === "sending" && isScanning(job)),
   finish,
 };
+
+function isCounting(job: JobRecord): boolean {
+  return job.phase === "flushing" && isScanning(job);
+}
 
 function isSendingBacklogs({ destinations }: JobRecord): boolean {
   return (
@@ -69,15 +102,22 @@ function isScanning({ state, subscriptions = [] }: JobRecord): boolean {
 async function promoteUntil(
   network: SteppedNetwork,
   hasArrived: (job: JobRecord) => boolean,
+  gapMinutes?: number,
 ): Promise<SentIds> {
-  const ids = await writeHistory(network);
+  const ids = await writeHistory(network, gapMinutes);
   network.pausedQueues = /^us |sys-standby-tasks/;
   await requestPromotion(network);
-  network.timeCheckLimit = timeChecksPerStep;
+  let previous: string | undefined;
+  network.timeCheckLimit = minTimeChecks;
   for (let step = 0; step < maxSteps; step += 1) {
     await network.runBatch("eu", "sys-standby-tasks");
     const job = await readJob(network);
     if (job && hasArrived(job)) return ids;
+    // Each step gets the least time in which it makes progress, so that none passes the target.
+    const progress = JSON.stringify([job?.state, job?.destinations, job?.subscriptions]);
+    network.timeCheckLimit = progress === previous ? network.timeCheckLimit + 1 : minTimeChecks;
+    previous = progress;
+    process.stderr.write(
     await network.runFor(2);
   }
   throw new Error(`The job did not stop there: ${JSON.stringify(await readJob(network))}`);
@@ -101,13 +141,20 @@ async function finish(network: SteppedNetwork, ids: SentIds): Promise<void> {
 }
 
 /** The primary stays down, so only the standby is upgraded. */
-async function finishJob(network: SteppedNetwork): Promise<void> {
+async function runToEnd(network: SteppedNetwork): Promise<JobRecord | undefined> {
   network.pausedQueues = /^us /;
   await network.runFor(2);
   await network.deploy("eu", "Update");
-  for (let step = 0; step < maxSteps && (await readJob(network))?.phase !== "done"; step += 1)
+  for (let step = 0; step < maxSteps; step += 1) {
+    const job = await readJob(network);
+    if (job?.phase !== "flushing" && job?.phase !== "sending") return job;
     await network.runFor(2);
-  const job = await readJob(network);
+  }
+  throw new Error(`The job did not end: ${JSON.stringify(await readJob(network))}`);
+}
+
+async function finishJob(network: SteppedNetwork): Promise<void> {
+  const job = await runToEnd(network);
   expect(job).toMatchObject({ phase: "done" });
   expect(job?.why).toBeUndefined();
   // A late pass must repeat nothing.

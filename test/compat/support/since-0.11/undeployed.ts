@@ -1,7 +1,7 @@
 import { expect } from "vitest";
-import type { NetworkInput } from "../../../../infra/index.ts";
 import { waitForEmptyQueues } from "../inbox.ts";
 import { configurePair } from "../pair.ts";
+import type { ReleasedInput } from "../released-input.ts";
 import {
   expectOriginalIds,
   listTexts,
@@ -22,7 +22,7 @@ export const undeployedScenario: Scenario = {
 };
 
 /** The link forwards `news.>` without demand, and `eu` cannot create those queues. */
-function configure(queues: string[]): NetworkInput {
+function configure(queues: string[]): ReleasedInput {
   const consumers = [{ destination: "queue://jobs" }];
   return {
     ...configurePair({ queues, consumers }, { queues, autoCreateDestinations: ["queue://jobs"] }),

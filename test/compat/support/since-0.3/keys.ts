@@ -1,9 +1,9 @@
-import type { NetworkInput } from "../../../../infra/index.ts";
+import type { ReleasedInput } from "../released-input.ts";
 
 const account = "111111111111";
 
 /** A network with the keys and kinds of resources that 0.3 added. */
-export const keysSince03: NetworkInput = {
+export const keysSince03: ReleasedInput = {
   network: "third",
   deployment: {
     restrictCommands: true,

@@ -1,9 +1,9 @@
-import type { NetworkInput } from "../../../../infra/index.ts";
+import type { ReleasedInput } from "../released-input.ts";
 
 const account = "111111111111";
 
 /** A network with the keys that 0.4 added. */
-export const keysSince04: NetworkInput = {
+export const keysSince04: ReleasedInput = {
   network: "fourth",
   deployment: { restrictConsumers: true },
   defaults: {

@@ -1,9 +1,9 @@
-import type { NetworkInput } from "../../../../infra/index.ts";
+import type { ReleasedInput } from "../released-input.ts";
 
 const account = "111111111111";
 
 /** A network with the keys that 0.5 added. */
-export const keysSince05: NetworkInput = {
+export const keysSince05: ReleasedInput = {
   network: "fifth",
   deployment: { stableMessageIds: true },
   requireFifoHomes: true,

@@ -1,6 +1,6 @@
 import { GetItemCommand, ScanCommand } from "@aws-sdk/client-dynamodb";
 import { expect } from "vitest";
-import type { Client, SpanMqMessage } from "../../../../client/index.ts";
+import type { Client, Message } from "../../../../client/index.ts";
 import { createOnceTable, createTable } from "../../../../local/tables.ts";
 import { importFrom } from "../checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../inbox.ts";
@@ -46,7 +46,7 @@ async function start(network: SteppedNetwork): Promise<SentIds> {
     "redelivered",
     "abandoned",
   ]);
-  const isPending = ({ text }: SpanMqMessage) => text === "redelivered" || text === "abandoned";
+  const isPending = ({ text }: Message) => text === "redelivered" || text === "abandoned";
   for (const message of messages) if (!isPending(message)) await handle(message);
   network.failingQueues.set(/us-sys-ingress/, "rejected");
   // Only the rows matter here. Versions differ in how they report the failed sends.
@@ -100,7 +100,7 @@ async function receiveInputs(network: SteppedNetwork, source: Broker, payments: 
   expect(listTexts(inbox)).toEqual({ payments: payments.toSorted(), refunds: ["refund"] });
   for (const consumer of consumers) await network.runDuring(consumer.close());
   return {
-    messages: Object.values(inbox).flat() as SpanMqMessage[],
+    messages: Object.values(inbox).flat() as Message[],
     handle: await createHandler(checkout, worker),
     close: () => network.runDuring(worker.close()),
   };
@@ -108,7 +108,7 @@ async function receiveInputs(network: SteppedNetwork, source: Broker, payments: 
 
 async function createHandler(checkout: string, connection: Client) {
   const { transactional } = await importFrom(checkout, "client/index.ts");
-  return (message: SpanMqMessage) => {
+  return (message: Message) => {
     const scope = message.destination.startsWith("topic:") ? { scope: "billing" } : {};
     const handler = transactional(
       ({ text = "" }, tx) => {

@@ -1,9 +1,9 @@
-import type { NetworkInput } from "../../../../infra/index.ts";
+import type { ReleasedInput } from "../released-input.ts";
 
 const account = "111111111111";
 
 /** A network with the keys that 0.6 added. Broker `eu` overrides the edition's defaults. */
-export const keysSince06: NetworkInput = {
+export const keysSince06: ReleasedInput = {
   network: "sixth",
   edition: 2026,
   defaults: {

@@ -1,0 +1,55 @@
+// The scenarios state their networks as the releases read them. This file turns those into today's.
+
+import type { NetworkInput } from "../../../infra/index.ts";
+import { currentCheckout } from "./checkout.ts";
+
+const formerDeploymentKeys = [
+  "legacyGroupIds",
+  "legacyMetrics",
+  "restrictBodyWrites",
+  "restrictCommands",
+  "restrictConsumers",
+  "restrictEntryBuckets",
+  "stableMessageIds",
+] as const;
+
+/** The keys of a network file that only the releases accept. */
+export const formerKeys: readonly string[] = [
+  ...formerDeploymentKeys,
+  "headerEncoding",
+  "requireFifoHomes",
+];
+
+type ReleasedDeployment = NetworkInput["deployment"] &
+  Partial<Record<(typeof formerDeploymentKeys)[number], boolean>>;
+
+export type ReleasedBroker = Omit<NetworkInput["brokers"][string], "deployment"> & {
+  readonly deployment?: ReleasedDeployment | undefined;
+};
+
+/** A network file of a release. */
+export interface ReleasedInput extends Omit<NetworkInput, "edition" | "deployment" | "brokers"> {
+  readonly edition?: number | undefined;
+  readonly headerEncoding?: "base64";
+  readonly requireFifoHomes?: boolean;
+  readonly deployment?: ReleasedDeployment | undefined;
+  readonly brokers: Readonly<Record<string, ReleasedBroker>>;
+}
+
+/** Returns the file that a checkout deploys. A release gets it unchanged. */
+export function toInputOf(checkout: string, input: ReleasedInput): NetworkInput {
+  return checkout === currentCheckout ? upgradeInput(input) : (input as NetworkInput);
+}
+
+/** Follows the changelog: removes the former keys, and permits FIFO queues without a home. */
+export function upgradeInput({ edition: _, ...input }: ReleasedInput): NetworkInput {
+  const json = JSON.stringify(input, (key, value) =>
+    formerKeys.includes(key) ? undefined : value,
+  );
+  return { bestEffortFifoQueues: [">"], ...JSON.parse(json) };
+}
+
+/** Returns a file that gives the previous release the defaults of the current code. */
+export function withSafeDefaults(input: ReleasedInput): NetworkInput {
+  return { ...upgradeInput(input), edition: 2027 };
+}

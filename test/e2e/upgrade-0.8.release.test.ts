@@ -1,8 +1,0 @@
-import { test } from "vitest";
-import { upgradeTimeoutMs, upgradeUnderTraffic } from "./upgrade-suite.ts";
-
-test(
-  "upgrading from 0.8 one region at a time under traffic loses no message",
-  { timeout: upgradeTimeoutMs },
-  (context) => upgradeUnderTraffic("0.8", context),
-);

@@ -1,3 +1,0 @@
-import { testMixedVersions } from "./mixed-versions-suite.ts";
-
-testMixedVersions("0.2");
