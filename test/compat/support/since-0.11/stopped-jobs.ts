@@ -117,7 +117,6 @@ async function promoteUntil(
     const progress = JSON.stringify([job?.state, job?.destinations, job?.subscriptions]);
     network.timeCheckLimit = progress === previous ? network.timeCheckLimit + 1 : minTimeChecks;
     previous = progress;
-    process.stderr.write(
     await network.runFor(2);
   }
   throw new Error(`The job did not stop there: ${JSON.stringify(await readJob(network))}`);
