@@ -191,9 +191,12 @@ export class Attempt {
   async #waitForStore(cause: Error): Promise<Outcome> {
     const { context, record } = this.#delivery;
     context.onProblem(cause);
-    if (!this.#policy)
-      return (await findStoreRetry(record, cause, this.#options.readRedrivePolicy)) ?? "retry";
+    const { readRedrivePolicy } = this.#options;
+    const quickRetry = await findStoreRetry(record, cause, readRedrivePolicy);
+    if (!this.#policy) return quickRetry ?? "retry";
     await this.#postpone();
+    // Short delays would soon use up a low limit of SQS, which would dead-letter the message.
+    if (readRedrivePolicy && !quickRetry) return "retry";
     return { later: 1_000 * Math.min(2 ** record.receiveCount, maxStoreRetrySeconds) };
   }
 
