@@ -196,13 +196,18 @@ function toSqsAttribute({ type: DataType, value }: NativeAttribute): PolledAttri
     : { DataType, StringValue: value };
 }
 
-/** The broker of one test event. It has no policies or standby, and calls nothing. */
+/** A redelivery policy would need a table to count in, and a test event is delivered only once. */
+function createOfflineConfig(): BrokerConfig {
+  const parsed = validateNetwork(network, { account: "000000000000" });
+  const { destinationPolicies = [], ...config } = getBrokerConfig(parsed, brokerId("test"));
+  const policies = destinationPolicies.map(({ redeliveryPolicy: _, ...policy }) => policy);
+  return { ...config, destinationPolicies: policies };
+}
+
+/** The broker of one test event. It has no redelivery policy or standby, and calls nothing. */
 export class OfflineBroker implements TestBroker {
   readonly deadLetters: TestDeadLetter[] = [];
-  readonly config: BrokerConfig = getBrokerConfig(
-    validateNetwork(network, { account: "000000000000" }),
-    brokerId("test"),
-  );
+  readonly config: BrokerConfig = createOfflineConfig();
   readonly addresses: AddressResolver = createAddressResolver(this.config, sha256);
 
   /** Has only the parts of a connection that the middleware uses. */
