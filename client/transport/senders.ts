@@ -24,7 +24,6 @@ export type TopicSender = Sender<Omit<PublishBatchRequestEntry, "Id">>;
 
 export interface Accepted {
   readonly Id?: string | undefined;
-  readonly MessageId?: string | undefined;
   readonly SequenceNumber?: string | undefined;
 }
 

@@ -7,7 +7,6 @@ import { sendToQueue } from "../../aws/transport/send.ts";
 import { connect } from "../../client/index.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { encodeDirect, encodeProducer } from "../../core/message/encode/encode.ts";
-import { toDirectId } from "../../core/message/formats/direct-id.ts";
 import { type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { getPythonVersion, installPythonTool } from "../support/e2e/install.ts";
 
@@ -94,7 +93,7 @@ describe.runIf(hasPython)("the Python consumer", () => {
   });
 
   test.for([
-    ["directId", { directId: toDirectId(randomUUID()) }],
+    ["directId", { directId: `direct-${"a".repeat(32)}` }],
     ["token", { token: randomUUID() }],
   ] as const)(
     "matches a direct send with a %s to its copy through the broker",
