@@ -3,7 +3,7 @@ import { withDefinitions } from "../../client/connection/definitions.ts";
 import { connect, dynamoStore, once, onceInLambda } from "../../client/index.ts";
 import { toProducerMessage } from "../../client/message/outgoing.ts";
 import { createRegions, settle } from "./failover/fake-regions.ts";
-import { FakeBroker, useFakeClock } from "./fake-broker.ts";
+import { useFakeClock } from "./fake-broker.ts";
 
 useFakeClock();
 
@@ -11,17 +11,21 @@ const none = null as never;
 
 describe.for(["single", "failover"])("a %s connection", (kind) => {
   async function open() {
-    if (kind === "single") return new FakeBroker();
     const regions = createRegions();
-    return { connection: withDefinitions(await regions.connect()), problems: regions.problems };
+    const broker = regions.a;
+    if (kind === "single")
+      return { broker, connection: broker.connection, problems: broker.problems };
+    const connection = withDefinitions(await regions.connect());
+    return { broker, connection, problems: regions.problems };
   }
 
   test("sends and replies with JSON as it was at the call, and refuses other values", async () => {
-    const { connection } = await open();
+    const { broker, connection } = await open();
     const order = { id: 1 };
     const sends = [connection.send("q", order), connection.reply({ id: "r", replyTo: "q" }, order)];
     order.id = 2;
-    expect(await settle(Promise.all(sends))).toEqual(['id of {"id":1}', 'id of {"id":1}']);
+    await settle(Promise.all(sends));
+    expect(broker.sentBodies).toEqual(['{"id":1}', '{"id":1}']);
     for (const method of ["send", "publish", "request"] as const)
       await expect(connection[method]("q", new Map())).rejects.toThrow("cannot be sent as JSON");
   });
@@ -29,9 +33,9 @@ describe.for(["single", "failover"])("a %s connection", (kind) => {
   test.for(["qeue://x", "queue:/x", "arn:aws:sqs:us-east-1:123456789012:x", "a, topic:b"])(
     "sends to %s and warns once",
     async (name) => {
-      const { connection, problems } = await open();
+      const { broker, connection, problems } = await open();
       for (const body of "ab")
-        expect(await settle(connection.send(name, body))).toBe(`id of ${body}`);
+        expect(await settle(connection.send(name, body))).toBe(broker.idOf(body));
       expect(problems).toMatchObject([{ code: "SUSPICIOUS_DESTINATION" }]);
     },
   );
@@ -67,10 +71,10 @@ describe.for(["single", "failover"])("a %s connection", (kind) => {
   );
 
   test("treats null options as omitted", async () => {
-    const { connection } = await open();
+    const { broker, connection } = await open();
     await settle(connection.ready(none));
-    expect(await settle(connection.send("x", "m", none))).toBe("id of m");
-    expect(await settle(connection.publish("x", "m", none))).toBe("id of m");
+    expect(await settle(connection.send("x", "m", none))).toBe(broker.idOf("m"));
+    expect(await settle(connection.publish("x", "p", none))).toBe(broker.idOf("p"));
     await settle(connection.consume("x", () => {}, none));
     await settle(connection.subscribe("x", () => {}, none));
   });

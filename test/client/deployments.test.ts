@@ -125,15 +125,15 @@ describe("a producer", () => {
     standby.protect({ "queue://jobs": { mode: "sync" } });
     await advance(minuteMs);
     await expect(connection.send("jobs", "a")).rejects.toMatchObject({ code: "UNPROTECTED" });
-    await expect(settle(slow)).resolves.toBe("id of slow");
+    expect(await settle(slow)).toBe(broker.idOf("slow"));
   });
 
   test("fails no send because a removed standby's journal is gone", async () => {
-    const { standby, connection } = connectProtected({ "queue://jobs": { mode: "sync" } });
+    const { broker, standby, connection } = connectProtected({ "queue://jobs": { mode: "sync" } });
     await advance(5_000);
     standby.protect({});
     standby.journal = "down";
-    await expect(connection.send("jobs", "a")).resolves.toBe("id of a");
+    expect(await connection.send("jobs", "a")).toBe(broker.idOf("a"));
   });
 });
 

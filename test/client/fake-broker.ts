@@ -2,6 +2,7 @@ import type { Message } from "@aws-sdk/client-sqs";
 import { afterEach, beforeEach, vi } from "vitest";
 import { createAddressResolver } from "../../aws/addresses.ts";
 import type { DeliveryCount, DeliveryCounts } from "../../aws/dynamodb/delivery-counts.ts";
+import { toTransportRecord } from "../../aws/transport/codec.ts";
 import { sleep } from "../../client/async/waiting.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
 import { createConnection } from "../../client/connection/connection.ts";
@@ -9,7 +10,10 @@ import type { SpanMqError } from "../../client/errors/errors.ts";
 import { guardProblemListener } from "../../client/warnings/listener.ts";
 import { BrokerWatch } from "../../client/watch/broker-watch.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
+import type { Destination } from "../../core/destination/destination.ts";
+import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import { connectionId } from "../../core/ids.ts";
+import { deriveTokenId, readToken } from "../../core/message/formats/send-token.ts";
 import type { OutgoingEvent } from "../../core/model/event-senders.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
@@ -18,6 +22,7 @@ import { createMemoryBodies } from "../support/memory/bodies.ts";
 import { createMemoryCancellations } from "../support/memory/cancellations.ts";
 import { startNewProcess } from "../support/new-process.ts";
 import { networkOf, pair } from "../support/simulator/topologies.ts";
+import { decodeSent } from "./decode-sent.ts";
 
 interface Input {
   readonly Id?: string;
@@ -95,6 +100,7 @@ export class FakeBroker {
   /** Runs before each write to the state table, such as a consumer's proof of its grants. */
   beforeWrite: () => unknown = () => {};
   listPauses = async (): Promise<{ id: string }[]> => [];
+  readonly #topicsByEntry = new WeakMap<Input, Destination>();
   readonly #watch = new BrokerWatch(
     this.brokerRecord,
     {
@@ -145,6 +151,22 @@ export class FakeBroker {
     return this.problems.map(({ code }) => code);
   }
 
+  /** Returns the id that a broker gives the first message that was sent with this body. */
+  idOf(body: string): string {
+    const entry = this.sent.find((each) => readBody(each) === body);
+    if (!entry) throw new Error(`${body} was not sent`);
+    const topic = this.#topicsByEntry.get(entry);
+    if (!topic) return decodeSent(entry).id;
+    const wire = { ...toTransportRecord(entry as never), body };
+    return deriveTokenId(topic, readToken(wire) ?? "", wire, sha256);
+  }
+
+  /** A configuration that 0.12 stored can have no policy. SQS then decides when to redeliver. */
+  removePolicies(): void {
+    Object.assign(this.context.config, { destinationPolicies: [] });
+    this.deploy({ destinationPolicies: [] });
+  }
+
   deploy(changes: Partial<BrokerRecord["config"]>): void {
     this.brokerRecord = {
       ...this.brokerRecord,
@@ -172,6 +194,9 @@ export class FakeBroker {
     const { input } = command;
     const action = command.constructor.name.replace("Command", "");
     const entries = input.Entries ?? input.PublishBatchRequestEntries ?? [input];
+    const { config, addresses } = this.context;
+    const topic = input.TopicArn && parseTopicArn(config.network, addresses.own, input.TopicArn);
+    if (topic) for (const entry of entries) this.#topicsByEntry.set(entry, topic);
     this.calls.push({ action, bodies: entries.map(readBody) });
     await this.beforeCall(action, entries.map(readBody));
     if (action === "ReceiveMessage")

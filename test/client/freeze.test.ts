@@ -50,12 +50,12 @@ test("a process that is mostly frozen still leaves a stalled broker", async () =
 });
 
 test("a freeze during a sync copy does not count against the standby", async () => {
-  const { standby, connection } = connectProtected({ "queue://jobs": { mode: "sync" } });
+  const { broker, standby, connection } = connectProtected({ "queue://jobs": { mode: "sync" } });
   const store = standby.send.bind(standby);
   standby.send = (command) => exchangePackets().then(() => store(command));
   const sending = connection.send("jobs", "m").catch((error: unknown) => error);
   await freeze(18_000);
-  expect(await settle(sending)).toBe("id of m");
+  expect(await settle(sending)).toBe(broker.idOf("m"));
 });
 
 describe("an interrupted read", () => {

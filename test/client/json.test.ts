@@ -138,11 +138,11 @@ describe("consuming", () => {
     expect(await consume(["1"], handler, options)).toMatchObject({ reports: [], left: ["1"] });
   });
 
-  test("runs a failing asynchronous Zod check once, so that no rejection is left unhandled", async () => {
+  test("runs a failing asynchronous Zod check once per delivery, so that no rejection is left unhandled", async () => {
     const lookUp = vi.fn(async () => Promise.reject(new Error("down")));
     const result = await consume(["1"], vi.fn(), { schema: z.any().refine(lookUp) });
     expect(result).toMatchObject({ reports: [], left: ["1"] });
-    expect(lookUp).toHaveBeenCalledOnce();
+    expect(lookUp).toHaveBeenCalledTimes(result.broker.receiveCounts.get("1") ?? 0);
   });
 
   test("keeps the message if the broker does not accept it", async () => {

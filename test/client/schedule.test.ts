@@ -41,7 +41,12 @@ test.each([
 ])("schedules %o in the header", async (options, fields) => {
   const broker = new FakeBroker();
   await broker.connection.send("orders", "x", options);
-  expect(readHeader(broker)).toEqual({ v: 1, timestamp: now, ...fields });
+  expect(readHeader(broker)).toEqual({
+    v: 1,
+    timestamp: now,
+    token: expect.any(String),
+    ...fields,
+  });
   expect(broker.problems).toEqual([]);
 });
 
@@ -54,9 +59,8 @@ test.each([
 ])("sends %o as an ordinary message, even to a FIFO queue", async (options) => {
   const broker = new FakeBroker();
   await broker.connection.send("a.fifo", "x", options);
-  expect(Object.keys(readHeader(broker))).not.toEqual(
-    expect.arrayContaining([expect.stringMatching(/^(delay|deliveryTime)$/)]),
-  );
+  const { delay, deliveryTime } = readHeader(broker);
+  expect([delay, deliveryTime]).toEqual([undefined, undefined]);
   expect(broker.problems).toEqual([]);
 });
 

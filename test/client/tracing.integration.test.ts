@@ -57,7 +57,7 @@ describe("sending", () => {
       expect(broker.sent).toHaveLength(3);
       for (const [index, name] of broker.sentBodies.entries()) {
         const span = findSpan(
-          ({ attributes }) => attributes["messaging.message.id"] === `id of ${name}`,
+          ({ attributes }) => attributes["messaging.message.id"] === broker.idOf(name),
         );
         const { traceId, spanId } = span.spanContext();
         expect(span.parentSpanContext).toEqual(spanNamed(name).spanContext());
@@ -121,7 +121,6 @@ describe("sending", () => {
     expect(seen).toHaveBeenCalledWith(expect.objectContaining(properties), "x".repeat(200));
     expectProcessedAfter("send topic://news");
 
-    // A 0.1 broker would stop copying properties into attributes if the others were not null.
     const added = Object.entries(seen.mock.calls[0]?.[0]).filter(([name]) => name.includes("."));
     expect(new Set(added.map(([, value]) => value))).toEqual(new Set([null]));
 

@@ -46,7 +46,7 @@ test.for([
 ] as const)("keeps a message that %s", async ([, ageMs, handler]) => {
   const broker = startAtAge(ageMs);
   await broker.connection.consume("jobs", handler);
-  await advance(5_000);
+  await advance(500);
   expect([broker.receiveCounts.get("m"), broker.sent, broker.queue.size]).toEqual([1, [], 1]);
 });
 

@@ -43,7 +43,10 @@ test("a member polls the new queue when its non-durable subscription has started
     polled.add(command.input.QueueUrl);
     return broker.send(command, options);
   };
-  Object.assign(broker.context, { stateStore: { read }, receiveSqs: { send } });
+  Object.assign(broker.context, {
+    stateStore: { ...broker.context.stateStore, read },
+    receiveSqs: { send },
+  });
 
   await broker.connection.subscribe("a", ignore, { shared: "cache" });
   await advance(70_000);

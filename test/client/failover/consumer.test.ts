@@ -50,12 +50,25 @@ test("reports what each kind of consumer leaves behind", async () => {
   expect(backlogs[0]).toMatchObject({
     broker: "a",
     messageCount: undefined,
-    message: expect.stringContaining("set replayWhenNoConsumers"),
+    message: expect.stringContaining("The broker returns them to other brokers"),
   });
   expect(listReports("ORDER_AT_RISK")).toMatchObject([{ destination: "queue://a.fifo" }]);
   expect(listReports("SUBSCRIPTION_INTERRUPTED")).toMatchObject([{ destination: "topic://news" }]);
   expect(listReports("DURABLE_LEFT_BEHIND")).toMatchObject([
     { subscriptionName: "audit", message: expect.stringContaining("published during the move") },
+  ]);
+});
+
+test("says that a backlog can stay stuck if the broker does not return it", async () => {
+  const { a, connect, listReports } = createRegions();
+  a.settings = {
+    destinationPolicies: [{ destination: "queue://>", replayWhenNoConsumers: false }],
+  };
+  await (await connect()).consume("q", vi.fn());
+  a.isDown = true;
+  await advance(120_000);
+  expect(listReports("BACKLOG_LEFT_BEHIND")).toMatchObject([
+    { message: expect.stringContaining("set replayWhenNoConsumers") },
   ]);
 });
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { toTransportRecord } from "../../../aws/transport/codec.ts";
 import { sleep } from "../../../client/async/waiting.ts";
 import { readHeader } from "../../support/header.ts";
+import { decodeSent } from "../decode-sent.ts";
 import { advance, FakeBroker, numbered, useFakeClock } from "../fake-broker.ts";
 import { errors } from "../transport/direct-network.ts";
 import { createRegions, serverError, settle } from "./fake-regions.ts";
@@ -25,7 +26,7 @@ test.for(["send", "publish"] as const)(
 
 test.for([
   { options: {}, outcome: { reason: { code: "SEND_IN_DOUBT" } }, sent: ["2", "3"] },
-  { options: { resendInDoubt: true }, outcome: { value: "id of 1" }, sent: ["1", "2", "3"] },
+  { options: { resendInDoubt: true }, outcome: { status: "fulfilled" }, sent: ["1", "2", "3"] },
 ])("with $options, a FIFO group continues with $sent", async ({ options, outcome, sent }) => {
   const { a, b, connect, listReports } = createRegions();
   const connection = await connect(options);
@@ -101,7 +102,7 @@ describe("a direct send whose response is lost", () => {
   }
 
   function listIds({ sent }: FakeBroker) {
-    return sent.map((entry) => readHeader(toTransportRecord(entry as never).attributes).directId);
+    return sent.map((entry) => decodeSent(entry).id);
   }
 
   test("takes the same broker's ingress queue with the same id, without a move", async () => {
@@ -111,14 +112,14 @@ describe("a direct send whose response is lost", () => {
     expect(problems).toMatchObject([{ code: "DIRECT_SEND_FAILED" }]);
   });
 
-  test("is repeated on the next broker's route with another id if that queue fails too", async () => {
+  test("is repeated on the next broker's route with the same id if that queue fails too", async () => {
     const { a, b, queue, connection, listReports } = await connectWithDirectRoutes();
     a.beforeCall = () => Promise.reject(serverError);
     const id = await settle(connection.send("jobs", "1"));
     expect([connection.broker, queue.sentBodies, b.sent]).toEqual(["b", ["1", "1"], []]);
-    expect(listIds(queue).indexOf(id)).toBe(1);
+    expect(listIds(queue)).toEqual([id, id]);
     expect(listReports("SEND_IN_DOUBT")).toMatchObject([
-      { broker: "a", messageId: id, message: expect.stringContaining("another id") },
+      { broker: "a", messageId: id, message: expect.stringContaining("the same id") },
     ]);
   });
 });

@@ -49,7 +49,7 @@ const consumers: Record<string, Run> = {
     const broker = new FakeBroker();
     broker.enqueue(["1", "2"]);
     await broker.connection.consume("jobs", once(handler, onceOptions()), { schema });
-    await advance(1_000);
+    await advance(900);
     problems.push(...broker.problems);
     return broker.queue.size > 0;
   },
@@ -57,7 +57,7 @@ const consumers: Record<string, Run> = {
     const broker = new FakeBroker();
     broker.enqueue(["1", "2"]);
     await broker.connection.consume("jobs", handler, { schema });
-    await advance(1_000);
+    await advance(900);
     problems.push(...broker.problems);
     return broker.queue.size > 0;
   },
@@ -189,7 +189,7 @@ describe("an array of promises", () => {
     const broker = new FakeBroker();
     broker.enqueue(["1"]);
     await broker.connection.consume("jobs", () => [sleep(2_000)], { handlerTimeout: 1_000 });
-    await advance(5_000);
+    await advance(1_500);
     expect(broker.problems).toMatchObject([{ cause: { code: "HANDLER_TIMEOUT" } }]);
   });
 
@@ -213,9 +213,9 @@ describe("a batch handler's settled results", () => {
     broker.enqueue(["1", "2", "3"]);
     const handler = vi.fn(settleAll);
     await broker.connection.consumeBatch("jobs", handler);
-    await advance(33_000);
+    await advance(900_000);
     const batches = handler.mock.calls.map(([all]) => all.map(({ text }) => text));
-    expect(batches).toEqual([["1", "2", "3"], ["2"]]);
+    expect(batches).toEqual([["1", "2", "3"], ...Array(5).fill(["2"])]);
   });
 
   test("acknowledge with one warning if they are not one for each message", async () => {

@@ -235,8 +235,9 @@ describe("an exclusive consumer", () => {
     for (const text of numbered(30)) us.enqueue([text], text);
     await advance(1_000);
     expect([owner.texts, rival.texts]).toEqual([numbered(30), []]);
-    // Each connection reports the broker's record, and each consumer the lease.
-    expect(listCodes()).toEqual(Array(4).fill("STORE_UNAVAILABLE"));
+    // Each connection reports the broker's record, and each consumer the lease. The owner also
+    // reports the check of its grants.
+    expect(listCodes()).toEqual(Array(5).fill("STORE_UNAVAILABLE"));
   });
 
   test("results from the home's allConsumersExclusiveByDefault, with one handler", async () => {

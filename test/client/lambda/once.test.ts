@@ -3,6 +3,7 @@ import type { SQSRecord } from "aws-lambda";
 import { describe, expect, test, vi } from "vitest";
 import { createSigner, generateSigningKey } from "../../../aws/crypto/keys.ts";
 import { memoryStore, type OnceInLambdaOptions, onceInLambda } from "../../../client/index.ts";
+import { brokerFeatures } from "../../../core/broker/previous-release.ts";
 import { toDestination } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { encodeBridged, encodeMessage } from "../../../core/message/encode/encode.ts";
@@ -189,6 +190,7 @@ describe("on a broker's queue", () => {
       config,
       keys: [publicKey],
       version: 1,
+      features: brokerFeatures,
       peerKeys: { eu: [peerKey.publicKey], ap: [peerKey.publicKey] },
     };
     return {

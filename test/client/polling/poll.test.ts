@@ -55,7 +55,17 @@ describe("acknowledgement", () => {
     expect([broker.queue.size, broker.problems]).toEqual([0, []]);
   });
 
-  test("C26 redelivers a failed message after the visibility timeout, not before", async () => {
+  test("redelivers a failed message five times with back-off, and then dead-letters it", async () => {
+    const startedAt: number[] = [];
+    broker.enqueue(["a"]);
+    await consume(() => startedAt.push(Date.now() / 1_000) && fail());
+    await advance(3_600_000);
+    expect(startedAt).toEqual([0, 1, 6, 31, 156, 781]);
+    expect([broker.sentBodies, broker.queue.size]).toEqual([["a"], 0]);
+  });
+
+  test("C26 without a policy, redelivers after the visibility timeout, not before", async () => {
+    broker.removePolicies();
     broker.enqueue(["a"]);
     const started = await consume(fail);
     await advance(29_000);
@@ -70,6 +80,8 @@ describe("acknowledgement", () => {
     { later: Infinity, visibleAt: 43_140_000 },
     { later: Number.NaN, visibleAt: 120_000 },
   ])("keeps a delay of $later ms within 12 hours of the receive", async ({ later, visibleAt }) => {
+    // An invalid delay fails the delivery, which a policy would soon repeat.
+    if (Number.isNaN(later)) broker.removePolicies();
     broker.enqueue(["a"]);
     await consume(() => sleep(95_000).then(() => ({ later })));
     await advance(110_000);

@@ -16,7 +16,7 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
   }
 
   test("sends a lone message without waiting for a timer", async () => {
-    expect(await broker.connection[method]("a", "x")).toBe("id of x");
+    expect(await broker.connection[method]("a", "x")).toBe(broker.idOf("x"));
   });
 
   test("batches a burst, bounds the calls in flight and returns each message's id", async () => {
@@ -25,7 +25,7 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
     await advance(0);
     expect(broker.calls).toHaveLength(32);
     await advance(100);
-    expect(await ids).toEqual(numbered(1_000).map((body) => `id of ${body}`));
+    expect(await ids).toEqual(numbered(1_000).map((body) => broker.idOf(body)));
     expect(broker.calls).toHaveLength(100);
   });
 
@@ -44,9 +44,9 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
         (scope === "batch" || bodies.length === 1) &&
         Promise.reject(error);
       expect(await Promise.allSettled(sendAll(["a", "bad", "b"]))).toMatchObject([
-        { value: "id of a" },
+        { value: broker.idOf("a") },
         { reason: error },
-        { value: "id of b" },
+        { value: broker.idOf("b") },
       ]);
       expect(broker.sentBodies).toEqual(["a", "b"]);
     },
@@ -120,7 +120,7 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
       cause: "cancelled",
     });
     await advance(100);
-    expect(await other).toBe("id of y");
+    expect(await other).toBe(broker.idOf("y"));
   });
 
   test("keeps close() waiting for an aborted send, and ignores its late failure", async () => {
@@ -138,7 +138,7 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
     const { signal } = new AbortController();
     const sends = numbered(30).map((body) => broker.connection[method]("a", body, { signal }));
     expect(getEventListeners(signal, "abort")).toHaveLength(1);
-    expect(await Promise.all(sends)).toEqual(numbered(30).map((body) => `id of ${body}`));
+    expect(await Promise.all(sends)).toEqual(numbered(30).map((body) => broker.idOf(body)));
     expect(getEventListeners(signal, "abort")).toEqual([]);
     expect(broker.problems).toEqual([]);
   });

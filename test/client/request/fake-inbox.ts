@@ -47,6 +47,9 @@ export class FakeInbox extends FakeBroker {
       const last = this.events.findLast((event) => event.event === "connection");
       return last && { value: { ...last.state, ...this.record } };
     };
-    return createConnection({ ...this.context, stateStore: { read } as never });
+    return createConnection({
+      ...this.context,
+      stateStore: { ...this.context.stateStore, read } as never,
+    });
   }
 }

@@ -131,13 +131,15 @@ describe("request", () => {
     expect([texts, await outer]).toEqual([["re inner"], "CONNECTION_CLOSED"]);
   });
 
-  test.for(["mine", "id of a"])(
-    "accepts correlation id %j on a named queue",
-    async (correlationId) => {
+  test.for(["correlation id", "message id"])(
+    "accepts a reply with the request's %s on a named queue",
+    async (kind) => {
       const reply = broker.connection.request("q", "a", {
         replyTo: "replies",
         correlationId: "mine",
       });
+      await advance(0);
+      const correlationId = kind === "message id" ? broker.idOf("a") : "mine";
       broker.deliver("queue://replies", "foreign", { correlationId: "other" });
       broker.deliver("queue://replies", "answer", { correlationId });
       expect((await settle(reply)).text).toBe("answer");

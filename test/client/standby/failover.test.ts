@@ -23,10 +23,8 @@ test("neither moves nor resends when only the copy fails", async () => {
   const { a, b, standby, moves, connect } = createProtectedRegions();
   const connection = await settle(connect());
   standby.journal = "down";
-  await expect(settle(connection.send("jobs", "m"))).rejects.toMatchObject({
-    code: "UNPROTECTED",
-    messageId: "id of m",
-  });
+  const error = await settle(connection.send("jobs", "m")).catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ code: "UNPROTECTED", messageId: a.idOf("m") });
   expect([a.sentBodies, b.sentBodies, moves]).toEqual([["m"], [], []]);
 });
 

@@ -36,7 +36,7 @@ test("copies a message as dispatch decodes it, whatever time SQS gives it", asyn
 });
 
 test("copies only the sync parts of a composite, and sync topics", async () => {
-  const { standby, connection } = connectProtected({
+  const { broker, standby, connection } = connectProtected({
     "queue://jobs": sync,
     "queue://logs": {},
     "topic://prices": sync,
@@ -45,8 +45,8 @@ test("copies only the sync parts of a composite, and sync topics", async () => {
   await connection.send("logs", "m");
   await connection.publish("prices", "p");
   expect(standby.copies).toMatchObject([
-    { id: "id of m", destination: { kind: "queue", name: "jobs" } },
-    { id: "id of p", destination: { kind: "topic", name: "prices" }, body: { text: "p" } },
+    { id: broker.idOf("m"), destination: { kind: "queue", name: "jobs" } },
+    { id: broker.idOf("p"), destination: { kind: "topic", name: "prices" }, body: { text: "p" } },
   ]);
 });
 
@@ -89,7 +89,7 @@ test.for(["down", "hanging"] as const)(
     const result = connection.send("jobs", "m").catch((error: unknown) => error);
     await advance(5_000);
     expect(await result).toBeInstanceOf(UnprotectedError);
-    expect(await result).toMatchObject({ code: "UNPROTECTED", messageId: "id of m" });
+    expect(await result).toMatchObject({ code: "UNPROTECTED", messageId: broker.idOf("m") });
     expect(broker.sentBodies).toEqual(["m"]);
   },
 );
@@ -99,15 +99,15 @@ test("waits for the reply to a request whose copy fails", async () => {
   standby.journal = "down";
   const request = connection.request("jobs", "m", { replyTo: "queue://replies", timeout: 8_000 });
   await expect(settle(request)).rejects.toMatchObject({ code: "TIMEOUT" });
-  expect(broker.problems).toMatchObject([{ code: "UNPROTECTED", messageId: "id of m" }]);
+  expect(broker.problems).toMatchObject([{ code: "UNPROTECTED", messageId: broker.idOf("m") }]);
 });
 
 test("resolves a reply whose copy fails, so that its handler does not run again", async () => {
   const { broker, standby, connection } = connectProtected({ "queue://replies": sync });
   standby.journal = "down";
   const reply = connection.reply({ id: "request", replyTo: "queue://replies" }, "m");
-  expect(await settle(reply)).toBe("id of m");
-  expect(broker.problems).toMatchObject([{ code: "UNPROTECTED", messageId: "id of m" }]);
+  expect(await settle(reply)).toBe(broker.idOf("m"));
+  expect(broker.problems).toMatchObject([{ code: "UNPROTECTED", messageId: broker.idOf("m") }]);
 });
 
 test("with continue, reports each message and waits for a hanging standby only once", async () => {
@@ -118,10 +118,13 @@ test("with continue, reports each message and waits for a hanging standby only o
   await settle(connection.send("jobs", "m0"));
   standby.journal = "up";
   standby.latencyMs = 100;
-  expect(await connection.send("jobs", "m1")).toBe("id of m1");
+  expect(await connection.send("jobs", "m1")).toBe(broker.idOf("m1"));
   await advance(100);
   await settle(connection.send("jobs", "m2"));
-  expect(broker.problems).toMatchObject([{ messageId: "id of m0" }, { messageId: "id of m1" }]);
+  expect(broker.problems).toMatchObject([
+    { messageId: broker.idOf("m0") },
+    { messageId: broker.idOf("m1") },
+  ]);
   expect(standby.copies).toHaveLength(2);
 });
 
@@ -133,7 +136,7 @@ test("sends no copy of a message that the broker rejected", async () => {
 });
 
 test("notices within a minute that a deployment added or removed a standby", async () => {
-  const { standby, connection } = connectProtected({ "queue://other": sync });
+  const { broker, standby, connection } = connectProtected({ "queue://other": sync });
   standby.protect({ "queue://jobs": sync });
   await advance(60_000);
   expect(standby.reads).toBe(0);
@@ -141,7 +144,7 @@ test("notices within a minute that a deployment added or removed a standby", asy
   standby.protect({});
   await advance(60_000);
   await connection.send("jobs", "m1");
-  expect(standby.copies).toMatchObject([{ id: "id of m0" }]);
+  expect(standby.copies).toMatchObject([{ id: broker.idOf("m0") }]);
 });
 
 describe("a standby that hangs", () => {
@@ -200,11 +203,11 @@ describe("a standby that hangs", () => {
 });
 
 test("protects the next send after a copy that failed quickly", async () => {
-  const { standby, connection } = connectProtected({ "queue://jobs": sync });
+  const { broker, standby, connection } = connectProtected({ "queue://jobs": sync });
   standby.journal = "down";
   await expect(connection.send("jobs", "m0")).rejects.toBeInstanceOf(UnprotectedError);
   standby.journal = "up";
-  expect(await connection.send("jobs", "m1")).toBe("id of m1");
+  expect(await connection.send("jobs", "m1")).toBe(broker.idOf("m1"));
 });
 
 test.for([

@@ -1,5 +1,5 @@
 import { DynamoDBClient, type TransactWriteItem } from "@aws-sdk/client-dynamodb";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Row } from "../../../aws/dynamodb/rows.ts";
 import { createConnection } from "../../../client/connection/connection.ts";
 import {
@@ -8,6 +8,9 @@ import {
   type TransactionContext,
   transactional,
 } from "../../../client/index.ts";
+import { createGatewayOutput } from "../../../client/transaction/gateway-output.ts";
+import { openOutbox } from "../../../client/transaction/outbox.ts";
+import { toDestination } from "../../../core/destination/destination.ts";
 import { decodeSent } from "../decode-sent.ts";
 import { FakeBroker } from "../fake-broker.ts";
 import { startStubAws, stubBroker } from "../stub-aws.ts";
@@ -212,6 +215,32 @@ test.for([
   Object.assign(broker.context.config, { destinationPolicies });
   await expect(handle()).rejects.toMatchObject({ code });
   expect(table.row).toBeUndefined();
+});
+
+describe("a gateway's commit", () => {
+  const output = createGatewayOutput(toDestination("queue://invoices"), "invoice", {});
+  const origin = { network: "test", broker: "a", scope: "gateway", messageId: "m1" };
+  const commit = { key: "k", pending: { ...origin, committedAt: now, outputs: [output] } };
+
+  async function storeCommit() {
+    const { table, connection } = setUp();
+    const { store } = openOutbox(connection, "once");
+    await store.commit(commit, []);
+    return { table, store, outbox: JSON.parse(table.row?.outbox?.S ?? "") };
+  }
+
+  test("keeps its outputs beside the outbox, where 0.12 also reads them", async () => {
+    const { table, store, outbox } = await storeCommit();
+    expect([outbox.outputs, table.row?.rows]).toEqual([[], { N: "1" }]);
+    expect(await store.read("k")).toEqual(commit);
+  });
+
+  test("opens with the decoy output that releases up to 0.12 stored", async () => {
+    const { table, store, outbox } = await storeCommit();
+    const outputs = [{ ...output, body: { text: "" }, options: { priority: "decoy" } }];
+    table.row = { ...table.row, outbox: { S: JSON.stringify({ ...outbox, outputs }) } };
+    expect(await store.read("k")).toEqual(commit);
+  });
 });
 
 test("refuses a failover connection", async () => {

@@ -29,14 +29,15 @@ test.for<["send" | "publish", string, string[]]>([
   ["send", "shard.2", []],
   ["send", "both", []],
 ])("%s to %s proceeds, and suggests %j once", async ([method, name, suggestions]) => {
-  const { connection, context, problems } = new FakeBroker();
+  const broker = new FakeBroker();
+  const { connection, context, problems } = broker;
   Object.assign(context.config, {
     queues: ["orders.new", "shard.1", "both", "seats.fifo", "orders.de", "imports"],
     topics: ["orders.events", "both", "orders.paid"],
     destinationPolicies: [{ destination: "queue://import" }],
   });
   for (const body of "ab")
-    expect(await settle(connection[method](name, body))).toBe(`id of ${body}`);
+    expect(await settle(connection[method](name, body))).toBe(broker.idOf(body));
   expect(problems).toMatchObject(
     suggestions.map((text) => ({
       code: "SUSPICIOUS_DESTINATION",

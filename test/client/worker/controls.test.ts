@@ -80,7 +80,7 @@ describe("a hung handler", () => {
   });
 
   test.for([
-    { usesSignal: true, runs: 2 },
+    { usesSignal: true, runs: 6 },
     { usesSignal: false, runs: 1 },
   ])(
     "under once, runs again only if it may have stopped early: %j",
@@ -93,7 +93,7 @@ describe("a hung handler", () => {
         { handlerTimeout: 1_000 },
         once(work, { store: memoryStore(), handlerTimeout: 5_000 }),
       );
-      await advance(31_000);
+      await advance(900_000);
       expect(work).toHaveBeenCalledTimes(runs);
     },
   );

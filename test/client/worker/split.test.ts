@@ -48,6 +48,7 @@ describe.for([
 ])("a batch with %j", ({ hasPolicy, usesOnce }) => {
   async function consume(handler: BatchHandler, options: ConsumeBatchOptions = {}) {
     if (hasPolicy) broker.limitRedeliveries(2);
+    else broker.removePolicies();
     const wrapped = usesOnce ? once(handler, onceOptions()) : handler;
     await broker.connection.consumeBatch("jobs", wrapped, options);
   }
@@ -165,7 +166,11 @@ describe("a batch of 1,000 messages", () => {
 
 test("a new message is handled among many that have failed before", async () => {
   broker.enqueue([...hundred.slice(1), "new"]);
-  for (const text of hundred) broker.receiveCounts.set(text, 5);
+  for (const text of hundred) broker.receiveCounts.set(text, 3);
+  broker.context.deliveryCounts.add = async (_key, added) => ({
+    ...added,
+    deliveries: added.deliveries + 3,
+  });
   await broker.connection.consumeBatch("jobs", failOn(hundred));
   await advance(100);
   expect(rows).toEqual(["new"]);
