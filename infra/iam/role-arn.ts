@@ -5,8 +5,8 @@ import { readFinalResource } from "../checks/final-resource.ts";
 /**
  * Compares a role's final name and path with the ARN that policies compute from `name`.
  *
- * @param isRequired SpanMQ's own policies name the role, so a difference fails synthesis. Otherwise,
- * and for a value that is unknown until deployment, synthesis gives a notice.
+ * @param isRequired SpanMQ's own policies name the role, so a difference fails synthesis, and a value
+ * that is unknown until deployment gets a warning. Otherwise synthesis gives a notice.
  */
 export function checkRoleArn(role: Role, name: string, { isRequired = true } = {}): void {
   role.node.addValidation({
@@ -20,8 +20,9 @@ export function checkRoleArn(role: Role, name: string, { isRequired = true } = {
         `Resource policies admit this role only as role/${name}, but it has the path ` +
         `${JSON.stringify(Path)} and the name ${JSON.stringify(RoleName)}. Exclude ` +
         `${role.node.path} from the aspect or override that changes it`;
-      if (isRequired && changes.some((value) => typeof value === "string")) return [problem];
-      Annotations.of(role).addInfoV2("spanmq:role-arn", problem);
+      if (!isRequired) Annotations.of(role).addInfoV2("spanmq:role-arn", problem);
+      else if (changes.some((value) => typeof value === "string")) return [problem];
+      else Annotations.of(role).addWarningV2("spanmq:role-arn", problem);
       return [];
     },
   });

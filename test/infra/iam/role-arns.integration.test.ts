@@ -66,20 +66,24 @@ test("synthesis fails for a precreated role with another name", () => {
   expect(() => app.synth()).toThrow(/^(?!.*dispatch).*spanmq-net-us-control.*acme/s);
 });
 
-test.for<[string, RegExp, (role: CfnRole) => void, number]>([
-  ["the default path", /./, (role) => role.addPropertyOverride("Path", "/"), 0],
-  ["a path on a role that no policy names", /Tick/, addPath, 0],
-  ["a path on a bridge within one account", /JmsBridges/, addPath, 1],
+test.for<[string, RegExp, (role: CfnRole) => void, string[]]>([
+  ["the default path", /./, (role) => role.addPropertyOverride("Path", "/"), []],
+  ["a path on a role that no policy names", /Tick/, addPath, []],
+  ["a path on a bridge within one account", /JmsBridges/, addPath, ["info"]],
   [
     "a path from a parameter",
     /Control/,
     (role) => role.addPropertyOverride("Path", new CfnParameter(role.stack, "Path").valueAsString),
-    1,
+    ["warning"],
   ],
-])("strict synthesis accepts %s", ([, paths, change, notices]) => {
+])("synthesis accepts %s", ([, paths, change, levels]) => {
   const app = anAppWith(paths, change);
   app.synth();
   const isAboutRole = (text: string): boolean => text.includes("spanmq:role-arn");
-  expect(listAnnotations(app, "warning").filter(isAboutRole)).toEqual([]);
-  expect(listAnnotations(app, "info").filter(isAboutRole)).toHaveLength(notices);
+  const reported = (["info", "warning"] as const).flatMap((level) =>
+    listAnnotations(app, level)
+      .filter(isAboutRole)
+      .map(() => level),
+  );
+  expect(reported).toEqual(levels);
 });
