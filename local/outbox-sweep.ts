@@ -10,6 +10,8 @@ interface LocalSweepOptions {
   readonly network: Network;
   readonly runtime: Pick<Runtime, "environmentFor">;
   readonly table: string;
+  /** The regions whose table it sweeps. */
+  readonly regions: readonly string[];
   /** False if only `sweepNow` sweeps. */
   readonly isScheduled: boolean;
   /** Whether a drill has stopped a region's functions. */
@@ -28,13 +30,13 @@ const intervalMs = 60_000;
 
 /** Sends a table's overdue outputs at each broker, as the CDK's `OutboxSweep` does. */
 export function startOutboxSweep(options: LocalSweepOptions): LocalSweep {
-  const { network, runtime, table, isScheduled, isDown, print } = options;
+  const { network, runtime, table, regions, isScheduled, isDown, print } = options;
   const stopping = new AbortController();
   const tasks = new TaskSet();
 
   async function sweepAt(broker: string, onProblem: (problem: Error) => void): Promise<void> {
     const region = network.brokers.find(({ id }) => id === broker)?.region ?? "";
-    if (isDown(region)) return;
+    if (!regions.includes(region) || isDown(region)) return;
     const env = runtime.environmentFor(region);
     const { signal } = stopping;
     const connection = await connect({ network: network.network, broker, env, onProblem });

@@ -1,3 +1,4 @@
+import type { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { sha256 } from "../aws/crypto/keys.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import { readBrokerRecord, uptimeRow } from "../core/broker/state/rows.ts";
@@ -18,7 +19,7 @@ import { waitForRouting } from "./readiness.ts";
 import { type Runtime, startRuntime } from "./runtime.ts";
 import type { Operations } from "./services/other-services.ts";
 import { createStandIns } from "./stand-ins.ts";
-import { createOnceTable, createTable } from "./tables.ts";
+import { addOnceTables, createTable } from "./tables.ts";
 import type { Stack } from "./template/template.ts";
 
 /** The result of synthesising a network file or a CDK app. */
@@ -102,19 +103,20 @@ export async function runNetwork(
   };
   const stores = [network, ...otherNetworks].flatMap((each) => openStateStores(each, runtime));
   let gateways: LocalGateways | undefined;
+  let sweptRegions: readonly string[] = [];
   try {
     if (options.tick !== false) await startUptimeRecords(stores);
     for (const record of await Promise.all(stores.map(readBrokerRecord)))
       if (record) deliveries.addBroker(record.config, runtime.endpoints);
     const gatewayOptions = gateway === true ? {} : gateway || undefined;
-    const onceTables = new Set([onceTable, gatewayOptions?.transactionTable]);
-    const regions = new Set(stacks.map(({ region }) => region));
-    for (const name of onceTables)
-      for (const region of regions)
-        if (name) await createOnceTable(runtime.clientsFor(region).dynamodb, name);
+    const regions = [...new Set(stacks.map(({ region }) => region))];
+    const dynamoFor = (region: string): DynamoDBClient => runtime.clientsFor(region).dynamodb;
+    const transactionTable = gatewayOptions?.transactionTable;
+    if (onceTable) sweptRegions = await addOnceTables(dynamoFor, regions, onceTable);
+    if (transactionTable) await addOnceTables(dynamoFor, regions, transactionTable);
     for (const table of tables)
       for (const region of table.region === undefined ? regions : [table.region])
-        await createTable(runtime.clientsFor(region).dynamodb, table);
+        await createTable(dynamoFor(region), table);
     await plan.finishStart(warmUp);
     if (gatewayOptions)
       gateways = await startGateways(network.network, network.brokers, runtime, gatewayOptions);
@@ -128,6 +130,7 @@ export async function runNetwork(
         network,
         runtime,
         table: onceTable,
+        regions: sweptRegions,
         isScheduled: options.tick !== false,
         isDown: (region) => outages.isDown(region, "lambda"),
         print: onHandlerOutput,

@@ -1,6 +1,7 @@
 import {
   CreateTableCommand,
   type CreateTableInput,
+  DescribeTableCommand,
   type DynamoDBClient,
   waitUntilTableExists,
 } from "@aws-sdk/client-dynamodb";
@@ -47,6 +48,29 @@ export function createOnceTable(dynamo: DynamoDBClient, name: string): Promise<v
       },
     ],
   });
+}
+
+/** Creates a once table in each region where an app has none of that name. Returns those regions. */
+export async function addOnceTables(
+  dynamoFor: (region: string) => DynamoDBClient,
+  regions: readonly string[],
+  name: string,
+): Promise<string[]> {
+  const added: string[] = [];
+  for (const region of regions) {
+    if (await hasTable(dynamoFor(region), name)) continue;
+    await createOnceTable(dynamoFor(region), name);
+    added.push(region);
+  }
+  return added;
+}
+
+function hasTable(dynamo: DynamoDBClient, name: string): Promise<boolean> {
+  return dynamo.send(new DescribeTableCommand({ TableName: name })).then(
+    () => true,
+    // Creating the table reports any other error.
+    () => false,
+  );
 }
 
 async function createAndWait(client: DynamoDBClient, table: CreateTableInput): Promise<void> {

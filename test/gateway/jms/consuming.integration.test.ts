@@ -168,10 +168,14 @@ describe("a prefetched message", () => {
     expect(broker.events).toHaveLength(1);
   });
 
-  test.each([undefined, { redeliveryPolicy }])(
+  // A configuration that an earlier release stored can lack a redelivery policy.
+  test.each([undefined, redeliveryPolicy])(
     "uses up no delivery when it returns to SQS (policy: %j)",
     async (policy) => {
-      const { broker, client, countFailures } = await startGateway({}, policy);
+      const { broker, client, countFailures } = await startGateway(
+        {},
+        { redeliveryPolicy: policy },
+      );
       broker.enqueue(["one"]);
       const first = await client.createConsumer("orders");
       await first.take(1);

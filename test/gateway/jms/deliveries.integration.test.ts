@@ -40,13 +40,16 @@ describe("receives that the gateway did not witness", () => {
   });
 
   test("mark a message that this gateway had returned unseen", async () => {
-    const { broker, client } = await startGateway();
+    const { broker, client, counts } = await startGateway();
     broker.enqueue(["one"]);
     const first = await client.createConsumer("orders");
     await first.take(1);
     await first.close();
     await soon(() => broker.events.at(-1)).toMatchObject({ state: { closed: true } });
     receiveElsewhere(broker, "one", 20);
+    // The other gateway has also recorded each of those receives as postponed.
+    for (const [key, { deliveries, postponements }] of counts)
+      counts.set(key, { deliveries: deliveries + 20, postponements: postponements + 20 });
     const second = await client.createConsumer("orders");
     await second.take(1);
     expect(second.counts()).toEqual([2]);
