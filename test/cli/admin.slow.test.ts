@@ -42,7 +42,7 @@ const configuration: NetworkInput = {
       queues: ["orders", "endless", "poison.a", "poison.b.fifo", "ActiveMQ.DLQ"],
       destinationPolicies: [
         { destination: "queue://poison.>", redeliveryPolicy: { maximumRedeliveries: 0 } },
-        { destination: "queue://endless", visibilityTimeoutSeconds: 2 },
+        { destination: "queue://endless", redeliveryPolicy: { maximumRedeliveries: -1 } },
       ],
     },
   },
@@ -157,7 +157,7 @@ describe.concurrent("an operator", () => {
       .toEqual(["g \u001bpoison.a", "g \u001bpoison.b.fifo"]);
   });
 
-  test("finds a failing handler that has no redelivery policy", async ({ expect }) => {
+  test("finds a failing handler that has no redelivery limit", async ({ expect }) => {
     const eu = await open("eu");
     const handler = vi.fn(() => Promise.reject(new Error("no stock")));
     await eu.consume("endless", handler);

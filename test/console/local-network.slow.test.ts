@@ -15,7 +15,7 @@ const configuration: NetworkInput = {
       queues: ["orders", "payments", "refunds", "ActiveMQ.DLQ"],
       destinationPolicies: [
         { destination: "queue://payments", redeliveryPolicy: { maximumRedeliveries: 0 } },
-        { destination: "queue://refunds", visibilityTimeoutSeconds: 2 },
+        { destination: "queue://refunds", redeliveryPolicy: { maximumRedeliveries: -1 } },
       ],
     },
     ap: { region: "ap-southeast-2", queues: ["shipments"] },

@@ -4,8 +4,8 @@ import type { AdminClient } from "../../admin/api.ts";
 import { createAdmin } from "../../admin/connect.ts";
 import type { BrokerTraffic } from "../../admin/types/traffic.ts";
 import { ActivityLog } from "../../cli/console/activity-log.ts";
-import { applyConnection } from "../../core/broker/control/clients/connections.ts";
 import {
+  connectionRows,
   destinationRows,
   failoverRows,
   journalRows,
@@ -13,6 +13,7 @@ import {
 } from "../../core/broker/state/rows.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { connectionId } from "../../core/ids.ts";
+import { evaluateConnectionEvent } from "../../core/presence/connection.ts";
 import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
 import { longWait } from "../support/eventually.ts";
 import { aDelivery, aRequest } from "./activities.ts";
@@ -150,8 +151,9 @@ test("shows a stalled consumer and a gateway's clients as text", async () => {
     const consumers = [{ id: "c1", destination: "queue://orders", priority: 0 }];
     const state = { connection: connectionId(host), counter: 1, consumers, closed: false };
     const event = { ...state, ...report, client: { host: `${host}-1` } };
-    const ports = { stateStore: us.stateStore } as never;
-    await applyConnection(ports, us.config, event, Date.now(), Date.now());
+    const decision = evaluateConnectionEvent(undefined, event, Date.now(), Date.now());
+    if (decision.verdict === "accept")
+      await connectionRows(us.stateStore).write(host, decision.record, undefined);
   }
   const page = await openPage(await serve(createAdmin(toNetwork([us]))));
   await getCard(page, "Problems").getByText("2 consumers are stalled").waitFor();

@@ -139,7 +139,7 @@ function ConsumerState({
         Delivery {failing.deliveryCount} of message {failing.messageId} failed.{" "}
         {failing.hasLimit
           ? "Fix the handler, and then redrive its dead letters."
-          : "Fix the handler, or limit the retries with a redeliveryPolicy in the network file."}
+          : "Fix the handler, or limit the retries of its redeliveryPolicy in the network file."}
       </p>
     </div>
   );
