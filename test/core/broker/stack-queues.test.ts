@@ -3,6 +3,7 @@ import { listDeletedQueues, listStackQueues } from "../../../core/broker/stack-q
 import type { NetworkInput } from "../../../core/config/define-network.ts";
 import { getBrokerAddresses } from "../../../core/destination/addresses.ts";
 import { brokerId } from "../../../core/ids.ts";
+import { withBasePolicy } from "../../support/base-policy.ts";
 import { aBrokerConfig } from "../../support/broker-config.ts";
 import { sha256 } from "../../support/hash.ts";
 import { type Connector, networkOf } from "../../support/simulator/topologies.ts";
@@ -14,7 +15,7 @@ const own = getBrokerAddresses(
 );
 
 function getConfig(ways: string, broker: object = {}, connector: Connector = {}) {
-  return aBrokerConfig(networkOf(ways, connector, { brokers: { a: broker } }), "a");
+  return aBrokerConfig(withBasePolicy(networkOf(ways, connector, { brokers: { a: broker } })), "a");
 }
 
 describe("listStackQueues", () => {

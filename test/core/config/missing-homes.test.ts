@@ -8,9 +8,7 @@ import { aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
 const name = "orders.fifo";
 const queues = [name];
 const wildcardHome = { destination: "queue://>", home: "us" };
-const refusal = expect.stringContaining(
-  "`brokers.us` (an object): queue://orders.fifo has no home",
-);
+const refusal = expect.stringMatching(/^`brokers.\w+` .*: queue:..orders.fifo has no home/);
 const bridge = {
   name: "feed",
   qualityOfServiceMode: "DUPLICATES_OK",

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { findHomeRejection } from "../../../../core/broker/lifecycle/home-guard.ts";
+import { withBasePolicy } from "../../../support/base-policy.ts";
 import { aBrokerConfig } from "../../../support/broker-config.ts";
 import { sha256 } from "../../../support/hash.ts";
 import { createMemoryStateStore } from "../../../support/memory/state-store.ts";
@@ -27,7 +28,7 @@ function buildConfig({ home, standby, declaring = ["a", "b"] }: Variation) {
     b: { ...declare("b") },
     c: { ...declare("c"), account: otherAccount },
   };
-  return aBrokerConfig(networkOf("a <-> b, a <-> c", {}, { brokers }), "a");
+  return aBrokerConfig(withBasePolicy(networkOf("a <-> b, a <-> c", {}, { brokers })), "a");
 }
 
 interface State {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { withPreviousReleaseSettings } from "../../../../core/broker/previous-release.ts";
 import { updateBroker } from "../../../../core/broker/lifecycle/update.ts";
 import { getLocalAddresses } from "../../../../core/broker/local-addresses.ts";
 import { helloRows, readBrokerRecord } from "../../../../core/broker/state/rows.ts";
@@ -58,7 +59,7 @@ describe("the tag that a refusal prints", () => {
     expect(refusal).toContain(says);
     followAdvice(refusal);
     expect(await deploy(after as BrokerConfig)).toBeUndefined();
-    expect((await readBrokerRecord(stateStore))?.config).toEqual(after);
+    expect((await readBrokerRecord(stateStore))?.config).toEqual(withPreviousReleaseSettings(after));
   });
 
   test("applies to neither another change nor a later repeat of the same one", async () => {

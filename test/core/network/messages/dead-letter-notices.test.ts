@@ -12,7 +12,7 @@ import { chain, networkOf } from "../../../support/simulator/topologies.ts";
 
 const quotes = "queue://quotes";
 const optIn = { [noticeRequestProperty]: { type: "null" } } as const;
-const discarding = { deadLetterStrategy: { discarding: {} } };
+const discarding = { deadLetterStrategy: { discarding: {} }, redeliveryPolicy: {} };
 
 /** The requester is at broker a, two links away from c. */
 async function start(policy: object = {}, settings: object = {}) {

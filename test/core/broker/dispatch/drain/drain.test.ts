@@ -273,7 +273,7 @@ describe("a drain pass", () => {
       goes: [],
     },
   ])("follows the dead-letter strategy: $rule", async ({ policy, goes }) => {
-    const world = expiring({ deadLetterStrategy: policy });
+    const world = expiring({ deadLetterStrategy: policy, redeliveryPolicy: {} });
     expect([await expire(world), world.left(), world.result()]).toMatchObject([
       goes,
       [],
@@ -287,7 +287,7 @@ describe("a drain pass", () => {
   ])(
     "dead-letters a NON_PERSISTENT message only with processNonPersistent: $processNonPersistent",
     async ({ goes, ...strategy }) => {
-      const policy = { deadLetterStrategy: { sharedDeadLetterStrategy: strategy } };
+      const policy = { deadLetterStrategy: { sharedDeadLetterStrategy: strategy }, redeliveryPolicy: {} };
       expect(await expire(expiring(policy, undefined, { deliveryMode: "NON_PERSISTENT" }))).toEqual(
         goes,
       );
