@@ -101,9 +101,9 @@ describe("copies of dead letters", () => {
   }
 
   test("ends the stay of a discarded message", async () => {
-    const deadLetterStrategy = { discarding: {} };
+    const discarding = { deadLetterStrategy: { discarding: {} }, redeliveryPolicy: {} };
     const { net, listOpen } = await expireOne([
-      { destination: "orders", standby: { broker: "b" }, deadLetterStrategy },
+      { destination: "orders", standby: { broker: "b" }, ...discarding },
     ]);
     expect(peekJournal(net, "a", "b").copies).toHaveLength(1);
     expect(listOpen()).toEqual([]);

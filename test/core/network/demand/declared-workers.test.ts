@@ -80,7 +80,7 @@ test.for([
   expect((await open(net, "eu", queue)).bodies().toSorted()).toEqual(sent.toSorted());
 });
 
-describe.for([{}, { direct: true }, { replayWhenNoConsumers: true }])("with %j", (policy) => {
+describe.for([{}, { direct: true }, { replayWhenNoConsumers: false }])("with %j", (policy) => {
   test("jobs that a running consumer's selector rejects wait in the workers' queue", async () => {
     const net = await start(jobs, ["eu"], policy);
     await open(net, "eu", jobs, { selector: "size > 0" });

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { findReadinessBlockers } from "../../../../core/broker/destinations/readiness.ts";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
+import { permissivePolicy } from "../../../support/base-policy.ts";
 import { sha256 } from "../../../support/hash.ts";
 import { takeAdvisories } from "../../../support/simulator/advisories.ts";
 import { simulate } from "../../../support/simulator/network.ts";
@@ -140,7 +141,9 @@ describe("advisory subscriptions", () => {
 
     expect(read.mock.calls.filter(([kind]) => kind === "advised")).toEqual([]);
     expect(send).not.toHaveBeenCalled();
-    expect([...net.rows("a").keys()].filter((row) => /advis/i.test(row))).toEqual([]);
+    // A consumer's approval stays until a later one in its scope sweeps it away.
+    const rows = [...net.rows("a").keys()].filter((row) => !row.startsWith("approval "));
+    expect(rows.filter((row) => /advis/i.test(row))).toEqual([]);
   });
 });
 
@@ -163,7 +166,8 @@ test("NetworkBridge follows commands and outages", async () => {
 describe("message advisories", () => {
   test("on a declared topic report an expired message that a consumer discards", async () => {
     const topics = ["ActiveMQ.Advisory.Expired.Topic.t"];
-    const { net, take } = await watch("Expired.Topic.t", { topics });
+    const destinationPolicies = [{ destination: "topic://t", ...permissivePolicy }];
+    const { net, take } = await watch("Expired.Topic.t", { topics, destinationPolicies });
     const subscriber = await consume(net, "a", "topic://t");
     subscriber.pause();
     const expiration = net.now() + 5_000;
@@ -180,7 +184,8 @@ describe("message advisories", () => {
     ["in the backlog", 40_000, "PERSISTENT", ["Expired.Queue.q", "MessageDLQd.Queue.q"]],
     ["and is discarded", 40_000, "NON_PERSISTENT", ["Expired.Queue.q"]],
   ] as const)("report a message that expires %s", async ([, ttlMs, deliveryMode, topics]) => {
-    const { net, take } = await watch("*.Queue.q", { queues: ["q"] });
+    const destinationPolicies = [{ destination: "q", ...permissivePolicy }];
+    const { net, take } = await watch("*.Queue.q", { queues: ["q"], destinationPolicies });
     net.send("a", "queue://q", ["m"], { expiration: net.now() + ttlMs, deliveryMode });
     await net.run(300_000);
     const [{ messageId } = expect.fail()] = net

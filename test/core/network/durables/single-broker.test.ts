@@ -16,10 +16,9 @@ const topic = "topic://TEST.FOO";
 const day = 24 * 3_600_000;
 const durable = { clientID: "billing", subscriptionName: "audit" };
 
-function createSingleBroker(settings = {}) {
+function createSingleBroker() {
   return simulate({
     network: "test",
-    ...settings,
     brokers: { a: { region: "eu-west-1", autoCreateDestinations: ["topic://>"] } },
   });
 }
@@ -41,7 +40,7 @@ async function durablesAt(net: SimulatedNetwork, at: string) {
 }
 
 function queuesOf(net: SimulatedNetwork) {
-  return net.cloud.queues.arns().filter((arn) => arn.includes("-s-durable-"));
+  return net.cloud.queues.arns().filter((arn) => /-test-\w+-s-durable-/.test(arn));
 }
 
 function subscriptionsAt(net: SimulatedNetwork, at: string, name = "TEST.FOO") {

@@ -106,7 +106,7 @@ describe("a departed consumer's private queue, while counts lag by a minute", ()
   });
 
   test("keeps a postponed message, although a drain found it empty long before", async () => {
-    const net = await createNetwork({}, lagging);
+    const net = await createNetwork({ policy: { replayWhenNoConsumers: false } }, lagging);
     const leaving = net.connect("us");
     const postpone = { acks: true, handle: async () => ({ later: 5 * minute }) } as const;
     leaving.pause();

@@ -190,7 +190,8 @@ describe("a held message", () => {
   });
 
   test("is forwarded from behind 1,000 messages that cannot be forwarded", async () => {
-    const net = await simulate(networkOf(pair));
+    const defaults = { policy: { replayWhenNoConsumers: false } };
+    const net = await simulate({ ...networkOf(pair), defaults });
     const local = net.connect("a");
     local.pause();
     await local.consume(queue);

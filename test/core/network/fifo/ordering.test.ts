@@ -320,7 +320,7 @@ describe("a message group with a blocked message", () => {
   });
 
   test("delays other groups only briefly when it cannot be forwarded", async () => {
-    const net = await createNetwork();
+    const net = await createNetwork(pair, {}, { replayWhenNoConsumers: false });
     const pausedClient = net.connect("a");
     pausedClient.pause();
     await pausedClient.consume(queue);

@@ -206,7 +206,7 @@ test("a handover that makes no progress is reported, and stops waiting after ten
 });
 
 test("without replay, new messages do not wait for those that cannot return", async () => {
-  const { net, handled, open } = await createScene(pair, {});
+  const { net, handled, open } = await createScene(pair, { replayWhenNoConsumers: false });
   const owner = await open("b", exclusive);
   await open("a", exclusive);
   owner.pause();

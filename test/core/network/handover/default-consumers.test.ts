@@ -145,7 +145,12 @@ test.for([
   { state: "has local consumers", policy: replay, consumers: ["a"], isShared: true },
   { state: "has remote consumers", policy: replay, consumers: ["b"], isShared: false },
   { state: "has both", policy: replay, consumers: ["a", "b"], isShared: false },
-  { state: "has both, and is not replayed", policy: {}, consumers: ["a", "b"], isShared: true },
+  {
+    state: "has both, and is not replayed",
+    policy: { replayWhenNoConsumers: false },
+    consumers: ["a", "b"],
+    isShared: true,
+  },
 ])("a default consumer shares a queue that $state: $isShared", async (row) => {
   const { net, open } = await createScene(pair, row.policy);
   for (const at of row.consumers) await open(at, shared);
@@ -154,7 +159,7 @@ test.for([
 });
 
 test("without replay, a default consumer keeps out of a backlog that is not empty", async () => {
-  const { net, open } = await createScene(pair, {});
+  const { net, open } = await createScene(pair, { replayWhenNoConsumers: false });
   await open("b", shared);
   net.sendDirectInOrder("a", queue, ["g-0"]);
   expect(await chooseDefaultOptions(net.broker("a"), queue)).toHaveProperty("prefetchSize");

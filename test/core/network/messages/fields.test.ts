@@ -142,7 +142,9 @@ describe.for(routes)("FWD-4: after $hops hops to $destination", (route) => {
         encodeMessage(before, sender),
       );
     });
-    expect(message).toEqual({ ...before, brokerPath: path, expiration: 0 });
+    // With `fairTopics`, a broker publishes each topic's messages in a group of their own.
+    const fairGroup = route.destination.startsWith("topic") ? route.destination : undefined;
+    expect(message).toEqual({ ...before, brokerPath: path, expiration: 0, fairGroup });
   });
 });
 

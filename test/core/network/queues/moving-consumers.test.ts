@@ -5,6 +5,7 @@ import { chain, mesh, networkOf, pair } from "../../../support/simulator/topolog
 
 const minute = 60_000;
 const queue = "queue://TEST.FOO";
+const withoutReplay = { defaults: { policy: { replayWhenNoConsumers: false } } };
 /** Consumes one message per minute, starting immediately. */
 const slow: ConsumerBehaviour = { acks: true, delayMs: minute };
 
@@ -35,7 +36,7 @@ test("A10: with suppression, the remaining consumer receives everything when the
 });
 
 test("A14: without suppression or replay, messages forwarded to a closed consumer cannot return", async () => {
-  const net = await simulate(networkOf(mesh(3), { networkTTL: 3 }));
+  const net = await simulate({ ...networkOf(mesh(3), { networkTTL: 3 }), ...withoutReplay });
   const [left, there] = [await pausedConsumerAt(net, "a"), await net.startConsumer("b", queue)];
   net.send("b", queue, bodies("m", 30));
   await net.run();
@@ -135,10 +136,11 @@ test("A36: starting a static bridge that includes all queues drains every backlo
   ]);
 });
 
-test("A37, A38: with static includes both ways, a message is forwarded once and never back (restart not modelled)", async () => {
-  const net = await simulate(
-    networkOf(pair, { networkTTL: 2, staticallyIncludedDestinations: [queue] }),
-  );
+test("A37, A38: with static includes both ways and no replay, a message is forwarded once and never back (restart not modelled)", async () => {
+  const net = await simulate({
+    ...networkOf(pair, { networkTTL: 2, staticallyIncludedDestinations: [queue] }),
+    ...withoutReplay,
+  });
   net.send("a", queue, ["m"]);
   await net.run();
   const [here, there] = [await net.startConsumer("a", queue), await net.startConsumer("b", queue)];

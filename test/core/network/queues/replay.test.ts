@@ -83,7 +83,7 @@ describe("N01 when consumers move to the other broker", () => {
   });
 
   test("forwarded messages stay without replay, and the drain pass reports their count and reason", async () => {
-    const { net, here } = await moveConsumer({});
+    const { net, here } = await moveConsumer({ replayWhenNoConsumers: false });
     expect([here.bodies(), net.depth("b", queue)]).toEqual([[], 30]);
     const { rounds } = net.broker("b");
     expect(rounds.at(-1)).toMatchObject({
@@ -132,7 +132,12 @@ describe("N14 with messageTTL -1 and consumerTTL 1", () => {
         .reduce((sum, n) => sum + n, 0);
 
     test.for([
-      { rule: "to unvisited brokers without replay", policy: {}, stays: ["b", "c"], ends: "d" },
+      {
+        rule: "to unvisited brokers without replay",
+        policy: { replayWhenNoConsumers: false },
+        stays: ["b", "c"],
+        ends: "d",
+      },
       {
         rule: "back to its origin with replay",
         policy: replaying,

@@ -536,7 +536,10 @@ describe("a promotion of durable subscriptions", () => {
     const promotion = net.startPromotion("us", "eu");
     await net.run(3 * minuteMs);
 
-    await net.visit("eu", prices, { selector: "JMSPriority = 4" });
+    // The promotion recreates the deleted subscription, and a client approves only one removal.
+    const redefine = () => net.visit("eu", prices, { selector: "JMSPriority = 4" });
+    await redefine();
+    await redefine();
     await promotion.wait(10 * minuteMs);
 
     expect(await net.visit("eu", second, { durable: other })).toEqual(["early"]);
