@@ -109,7 +109,8 @@ test("5,000 concurrent sends all succeed over HTTP", async () => {
   const stub = await startSqsStub(() => [400, {}]);
   await using us = await connect({ network: "test", broker: "us", env: { ...env("us"), ...stub } });
   const bodies = Array.from({ length: 5_000 }, (_, index) => String(index));
-  expect(await Promise.all(bodies.map((body) => us.send("bulk", body)))).toEqual(bodies);
+  const ids = await Promise.all(bodies.map((body) => us.send("bulk", body)));
+  expect(new Set(ids).size).toBe(bodies.length);
 });
 
 test("does not find a broker in the wrong region", async () => {

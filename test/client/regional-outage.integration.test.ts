@@ -187,7 +187,10 @@ describe("connect without DynamoDB", () => {
     faults[`${stubBroker.region} dynamodb`] = unavailable;
     const error = { code: "STORE_UNAVAILABLE", name: "InternalServerError" };
     await expect(connection.request("jobs", "1")).rejects.toMatchObject(error);
-    await expect(connection.subscribeDurable("news", "a", () => {})).rejects.toMatchObject(error);
+    await expect(connection.subscribeDurable("news", "a", () => {})).rejects.toMatchObject({
+      code: "ANNOUNCE_FAILED",
+      cause: error,
+    });
   });
 
   test.for([

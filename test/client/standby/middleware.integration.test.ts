@@ -8,6 +8,10 @@ import { sha256 } from "../../support/hash.ts";
 import { networkOf, pair } from "../../support/simulator/topologies.ts";
 import { FakeStandby } from "./fake-standby.ts";
 
+interface Command {
+  readonly input: object;
+}
+
 const config = aBrokerConfig(networkOf(pair), "a");
 const addresses = createAddressResolver(config, sha256);
 const queueArn = addresses.queueOf({
@@ -15,20 +19,23 @@ const queueArn = addresses.queueOf({
   destination: { kind: "queue", name: "jobs" },
 }).arn;
 const context = { getRemainingTimeInMillis: () => 60_000 } as Context;
-const send = vi.fn(async (_command: { input: object }) => ({}));
+const send = vi.fn(async (_command: Command) => ({}));
 const onProblem = vi.fn();
 let standby: FakeStandby;
+let queueAttributes: object;
 
 vi.mock("../../../client/broker/open-context.ts", () => ({
   openContext: async () => ({
     addresses,
-    sqs: { send },
+    sqs: { send: (command: Command) => readAttributes(command) ?? send(command) },
+    deliveryCounts: { add: async (_key: string, amounts: object) => amounts },
     ...standby.createClient(onProblem),
     onProblem,
   }),
 }));
 beforeEach(() => {
   vi.clearAllMocks();
+  queueAttributes = {};
   standby = new FakeStandby(config, { "queue://>": {} });
 });
 afterEach(() => void vi.useRealTimers());
@@ -89,6 +96,8 @@ test("returns standard records to a demoted broker, and fails FIFO records", asy
 });
 
 test("holds no record in its queue if the function leaves the counting to SQS", async () => {
+  const deadLetterTargetArn = `${queueArn}-own-dlq`;
+  queueAttributes = { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 3 }) };
   standby.watchStandby = () => ({ refresh() {}, tryHold: () => true }) as never;
   const handler = vi.fn();
   const consume = createFunction(undefined, handler);
@@ -98,6 +107,10 @@ test("holds no record in its queue if the function leaves the counting to SQS", 
   expect(await consume({ Records } as WorkerEvent, context)).toEqual(failures());
   expect(handler.mock.calls.map(([{ text }]) => text)).toEqual(["a2"]);
 });
+
+function readAttributes({ input }: Command): Promise<object> | undefined {
+  return "AttributeNames" in input ? Promise.resolve({ Attributes: queueAttributes }) : undefined;
+}
 
 /** The `after` hook of `outer` runs later than the middleware's. */
 function createFunction(outer: middy.MiddlewareObj = { before() {} }, handler: Handler = failOnA2) {
