@@ -1,12 +1,12 @@
 import { describe, test } from "vitest";
 import { currentCheckout } from "../compat/support/checkout.ts";
-import { usePreviousCheckout } from "../compat/support/previous-checkout.ts";
+import { useRelease } from "../compat/support/use-release.ts";
 import { brokers } from "../compat/support/queues.ts";
 import { readScenario, writeScenario } from "../compat/support/scenario.ts";
 import { listRepeatableScenarios } from "../compat/support/scenarios.ts";
 import { latestVersion } from "../support/release.ts";
 
-const releasedCheckout = usePreviousCheckout();
+const releasedCheckout = useRelease();
 
 describe.for(brokers)("while %s and its clients run the previous release", (released) => {
   test.for(listRepeatableScenarios(latestVersion))("$claim", async (scenario) => {

@@ -6,7 +6,7 @@ import type { Client } from "../../client/index.ts";
 import type { NetworkInput } from "../../infra/index.ts";
 import { currentCheckout } from "../compat/support/checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../compat/support/inbox.ts";
-import { usePreviousCheckout } from "../compat/support/previous-checkout.ts";
+import { useRelease } from "../compat/support/use-release.ts";
 import {
   account,
   type Broker,
@@ -29,7 +29,7 @@ const configuration: NetworkInput = {
   links: ["us <-> eu"],
 };
 
-const releasedCheckout = usePreviousCheckout();
+const releasedCheckout = useRelease();
 
 test.for([
   { name: "an upgraded broker beside a released one", upgraded: true, releasedPeer: true },

@@ -2,14 +2,14 @@ import { expect, test } from "vitest";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
 import { currentCheckout, importFrom } from "../support/checkout.ts";
-import { usePreviousCheckout } from "../support/previous-checkout.ts";
+import { useRelease } from "../support/use-release.ts";
 import { type Broker, brokers, regions } from "../support/queues.ts";
 import type { ReleasedInput } from "../support/released-input.ts";
 import { deployRelease } from "./account.ts";
 import { connectClient, grants, input, startApplications } from "./applications.ts";
 import { expectNewcomersToWork } from "./newcomers.ts";
 
-const previous = usePreviousCheckout();
+const previous = useRelease();
 
 /** Runs the previous release, with a subscriber that is offline and a message that nobody reads. */
 async function start(file: ReleasedInput) {
