@@ -84,7 +84,6 @@ test("upgrading from the previous release one region at a time under traffic los
       await expect.poll(() => broker.receive(queue), polling).toEqual([`waiting in ${queue}`]);
     expect(await broker.isProtected()).toBe(true);
   }
-  console.log("SENT", traffic.listSent().length);
   await expectOrderAtHome(eu);
   await expectPauseAndDeadLetter(cloud, us);
   await expectScheduledAndCopy(cloud, eu);

@@ -1,9 +1,9 @@
 import { describe, test } from "vitest";
 import { currentCheckout } from "../compat/support/checkout.ts";
-import { useRelease } from "../compat/support/use-release.ts";
 import { brokers } from "../compat/support/queues.ts";
 import { readScenario, writeScenario } from "../compat/support/scenario.ts";
 import { listRepeatableScenarios } from "../compat/support/scenarios.ts";
+import { useRelease } from "../compat/support/use-release.ts";
 import { latestVersion } from "../support/release.ts";
 
 const releasedCheckout = useRelease();

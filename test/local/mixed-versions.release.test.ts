@@ -6,7 +6,6 @@ import type { Client } from "../../client/index.ts";
 import type { NetworkInput } from "../../infra/index.ts";
 import { currentCheckout } from "../compat/support/checkout.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../compat/support/inbox.ts";
-import { useRelease } from "../compat/support/use-release.ts";
 import {
   account,
   type Broker,
@@ -18,6 +17,7 @@ import {
 } from "../compat/support/queues.ts";
 import { restoreSnapshot, type Snapshot, takeSnapshot } from "../compat/support/snapshot.ts";
 import { SteppedNetwork } from "../compat/support/stepped-network.ts";
+import { useRelease } from "../compat/support/use-release.ts";
 
 const peerOf = { us: "eu", eu: "us" } as const;
 const topics = ["direct", "republished", "ordered.fifo"];

@@ -82,8 +82,13 @@ export function readScenario(
 /** CloudFormation replaces the functions before it updates the configuration row. */
 export async function upgradeBrokers(network: SteppedNetwork): Promise<void> {
   await network.runFor(2);
-  for (const broker of brokers) await network.deploy(broker, "Update");
+  await storeConfigurations(network);
   await network.runFor(2);
+}
+
+/** Deploys both brokers, and runs none of their waiting work. A client refuses an old broker. */
+export async function storeConfigurations(network: SteppedNetwork): Promise<void> {
+  for (const broker of brokers) await network.deploy(broker, "Update");
 }
 
 /** Connects a client that consumes the queues. Closing it sends its receipts. */

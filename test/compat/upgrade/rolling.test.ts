@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
 import { currentCheckout, importFrom } from "../support/checkout.ts";
-import { useRelease } from "../support/use-release.ts";
 import { type Broker, brokers, regions } from "../support/queues.ts";
 import type { ReleasedInput } from "../support/released-input.ts";
+import { useRelease } from "../support/use-release.ts";
 import { deployRelease } from "./account.ts";
 import { connectClient, grants, input, startApplications } from "./applications.ts";
 import { expectNewcomersToWork } from "./newcomers.ts";
@@ -27,7 +27,6 @@ async function start(file: ReleasedInput) {
   /** Stops the applications, and asserts that nothing is lost, repeated or dead-lettered. */
   async function finish(checkout: string): Promise<void> {
     const sent = await running.finish();
-    console.log("SENT", sent.length);
     const texts: string[] = [];
     const returned = await connectClient(checkout, role, "eu", "absent");
     await returned.subscribeDurable("prices", "offline", ({ text }) => void texts.push(text));

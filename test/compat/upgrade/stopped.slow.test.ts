@@ -5,10 +5,10 @@ import { hasCommit, releases } from "../../support/release.ts";
 import { currentCheckout } from "../support/checkout.ts";
 import { readFixture } from "../support/fixtures.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../support/inbox.ts";
-import { useRelease } from "../support/use-release.ts";
 import { restoreSnapshot, type Snapshot } from "../support/snapshot.ts";
 import { SteppedNetwork } from "../support/stepped-network.ts";
 import { testStoredMessages } from "../support/stored-state-suite.ts";
+import { useRelease } from "../support/use-release.ts";
 import { configuration, durableSubscriptions, sendPlain } from "../support/write-scenario.ts";
 
 const commit = releases["0.1"];

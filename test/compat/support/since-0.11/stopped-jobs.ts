@@ -69,7 +69,8 @@ export const stoppedRecentScenario: Scenario = {
   claim: "a promotion continues from the middle of its pass over a topic's last minutes",
   configuration: configureHistory(),
   startsOnlyInRelease: true,
-  start: (network) => promoteUntil(network, ({ state }) => state?.recentPass?.cursor !== undefined, 1),
+  start: (network) =>
+    promoteUntil(network, ({ state }) => state?.recentPass?.cursor !== undefined, 1),
   finish,
 };
 

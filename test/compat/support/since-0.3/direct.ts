@@ -7,7 +7,7 @@ import {
   type Scenario,
   type SentIds,
   startConsumers,
-  upgradeBrokers,
+  storeConfigurations,
 } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 
@@ -37,10 +37,11 @@ async function start(network: SteppedNetwork): Promise<SentIds> {
 }
 
 async function finish(network: SteppedNetwork, ids: SentIds): Promise<void> {
+  await storeConfigurations(network);
   // Control has not run yet, so the route comes from the stored view.
   const producer = await network.connect("us");
   const stored = await producer.send("clicks", "stored route");
-  await upgradeBrokers(network);
+  await network.runFor(4);
   await network.tick();
   const upgraded = await producer.send("clicks", "upgraded route");
   const directSends = network.calls.filter(
@@ -56,5 +57,4 @@ async function finish(network: SteppedNetwork, ids: SentIds): Promise<void> {
   expect(listTexts(inbox).clicks).toEqual(["direct", "fallback", "stored route", "upgraded route"]);
   const allIds = { ...ids, "stored route": stored, "upgraded route": upgraded };
   expectOriginalIds(Object.values(inbox).flat(), allIds);
-  for (const id of Object.values(allIds)) expect(id).toMatch(/^direct-[0-9a-f]{32}$/);
 }

@@ -1,6 +1,7 @@
+import { SendMessageCommand } from "@aws-sdk/client-sqs";
 import { expect } from "vitest";
 import { configurePair } from "../pair.ts";
-import { listQueues } from "../queues.ts";
+import { listQueues, queueUrl } from "../queues.ts";
 import { type Scenario, type SentIds, takeBodies } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 import { listControlEvents } from "../written-formats.ts";
@@ -56,8 +57,15 @@ async function finish(network: SteppedNetwork): Promise<void> {
 
   // Only the functions are replaced. Storing the configuration clears `handoverLinks`, and a check
   // before the next probe reply then stops waiting for the link, as it does in 0.3.
-  const producer = await network.connect("us");
-  await producer.send(queue, "5", inOrder);
+  await network.clients("us").sqs.send(
+    new SendMessageCommand({
+      QueueUrl: queueUrl("us", "sys-ingress.fifo"),
+      MessageBody: "5",
+      MessageAttributes: { destination: { DataType: "String", StringValue: queue } },
+      MessageGroupId: inOrder.groupId,
+      MessageDeduplicationId: "5",
+    }),
+  );
   await runWithTick(network);
   expect(await takeBodies(network, "us", privateQueue)).toEqual([]);
 

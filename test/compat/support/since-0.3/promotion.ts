@@ -7,7 +7,7 @@ import {
   type Scenario,
   type SentIds,
   startConsumers,
-  upgradeBrokers,
+  storeConfigurations,
 } from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 
@@ -42,11 +42,12 @@ async function start(network: SteppedNetwork): Promise<SentIds> {
 }
 
 async function finish(network: SteppedNetwork, ids: SentIds): Promise<void> {
+  await storeConfigurations(network);
   const admin = await network.connectAdmin("eu");
   const readPromotion = async () => (await admin.status()).standbys?.[0]?.promotion;
   expect(await readPromotion()).toMatchObject({ ...pair, planned: false, acknowledged: false });
 
-  await upgradeBrokers(network);
+  await network.runFor(4);
   await network.tick();
   expect(await readPromotion()).toMatchObject({ ...pair, acknowledged: true });
   const demoted = await startConsumers(network, "us", ["orders"]);
@@ -58,9 +59,6 @@ async function finish(network: SteppedNetwork, ids: SentIds): Promise<void> {
   expect(listTexts(promoted.inbox)).toEqual({ orders: ["copied: promoted", "uncopied: late"] });
   expectOriginalIds(Object.values(promoted.inbox).flat(), ids);
 
-  // A primary that runs 0.3 stores no settling time, so its counts are trusted after about two
-  // minutes.
-  network.advanceClock(3 * 60_000);
   await network.runDuring(admin.endPromotion(pair), 2_000);
   expect(await readPromotion()).toBeUndefined();
 }

@@ -2,7 +2,13 @@ import { expect } from "vitest";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../inbox.ts";
 import { configurePair } from "../pair.ts";
 import type { Broker } from "../queues.ts";
-import { listTexts, type Scenario, type SentIds, upgradeBrokers } from "../scenario.ts";
+import {
+  listTexts,
+  type Scenario,
+  type SentIds,
+  storeConfigurations,
+  upgradeBrokers,
+} from "../scenario.ts";
 import type { SteppedNetwork } from "../stepped-network.ts";
 
 const topics = ["prices"];
@@ -54,9 +60,10 @@ export const durablePromotionScenario: Scenario = {
     return {};
   },
   async finish(network): Promise<void> {
+    await storeConfigurations(network);
     await promote(network);
     network.pausedQueues = undefined;
-    await upgradeBrokers(network);
+    await network.runFor(4);
     await network.tick();
     await publish(network, "after");
     expect(await readSubscription(network, "eu")).toEqual(["after", "unread: promoted"]);
