@@ -1,7 +1,7 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
 
-/** SQS redelivers a failed message of the first queue. The second has a redelivery policy. */
-export const queues = ["queue://plain", "queue://counted"] as const;
+/** The first queue has the default redelivery policy. The second has no redelivery limit. */
+export const queues = ["queue://limited", "queue://unlimited"] as const;
 
 export const networkName = "soak";
 export const regions = { a: "us-east-1", b: "eu-west-1" } as const;
@@ -18,7 +18,7 @@ export function defineSoakNetwork(enableAudit: boolean): NetworkInput {
       },
       b: {
         region: regions.b,
-        queues: ["plain", "counted"],
+        queues: ["limited", "unlimited"],
         destinationPolicies: [
           { destination: queues[0], enableAudit, visibilityTimeoutSeconds: 3 },
           { destination: queues[1], enableAudit, redeliveryPolicy: { maximumRedeliveries: -1 } },
