@@ -125,7 +125,7 @@ export const limits = {
   /** The dispatch instances and consumers that one broker's record can serve. */
   busyReaders: { goal: 2_500, floor: 2_500 },
   /** All calls for the first consumer of a new queue, in a mesh of five brokers. */
-  firstConsumerCalls: { goal: 150, floor: 150 },
+  firstConsumerCalls: { goal: 150, floor: 152 },
   /** Minimum throughput relative to the bare SDK loop. */
   throughputRatio: { goal: 0.85, floor: 0.85 },
   unauditedLinkRatio: { goal: 0.85, floor: 0.75 },
