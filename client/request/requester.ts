@@ -87,14 +87,12 @@ interface ReplyQueue {
  */
 export class Requester {
   readonly #transport: RequestTransport;
-  readonly #onProblem: (problem: Error) => void;
   readonly #replyQueues: ReplyQueues;
   readonly #pending = new Set<PendingRequest>();
   #isClosed = false;
 
   constructor(transport: RequestTransport, onProblem: (problem: Error) => void) {
     this.#transport = transport;
-    this.#onProblem = onProblem;
     this.#replyQueues = new ReplyQueues(transport.consume, onProblem);
   }
 
@@ -126,7 +124,7 @@ export class Requester {
       return reply;
     };
     try {
-      return await sendUnlessAborted(sendAndWait, signal, this.#onProblem);
+      return await sendUnlessAborted(sendAndWait, signal);
     } finally {
       clearTimeout(timer);
       this.#pending.delete(request);

@@ -18,6 +18,10 @@ const queueArn = addresses.queueOf({
   to: "queue",
   destination: { kind: "queue", name: "jobs" },
 }).arn;
+/** With a limit of the application's own, SQS counts the deliveries. */
+const ownLimit = {
+  RedrivePolicy: JSON.stringify({ deadLetterTargetArn: `${queueArn}-dlq`, maxReceiveCount: 3 }),
+};
 const context = { getRemainingTimeInMillis: () => 60_000 } as Context;
 const send = vi.fn(async (_command: Command) => ({}));
 const onProblem = vi.fn();
@@ -83,6 +87,7 @@ test("gives its receipts to the broker while the standby hangs, and waits only o
 });
 
 test("returns standard records to a demoted broker, and fails FIFO records", async () => {
+  queueAttributes = ownLimit;
   standby.promote();
   const handler = vi.fn();
   expect(await createFunction(undefined, handler)(eventOf("a1"), context)).toEqual(failures());
@@ -96,8 +101,7 @@ test("returns standard records to a demoted broker, and fails FIFO records", asy
 });
 
 test("holds no record in its queue if the function leaves the counting to SQS", async () => {
-  const deadLetterTargetArn = `${queueArn}-own-dlq`;
-  queueAttributes = { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 3 }) };
+  queueAttributes = ownLimit;
   standby.watchStandby = () => ({ refresh() {}, tryHold: () => true }) as never;
   const handler = vi.fn();
   const consume = createFunction(undefined, handler);
