@@ -29,6 +29,7 @@ describe("listStackQueues", () => {
       fed: [
         "spanmq-test-a-sys-ingress",
         "spanmq-test-a-sys-feed",
+        "spanmq-test-a-sys-exhausted-q-audit",
         "spanmq-test-a-in-b-to_-a",
         "spanmq-test-a-in-c-to_-a",
       ],
@@ -100,35 +101,36 @@ test("a JMS bridge from a topic has an undelivered queue and a subscription queu
 });
 
 describe("a deployment deletes", () => {
-  const before = getConfig("a <-> b, a <-> c", {
-    queues: ["one", "two"],
-    consumers: [{ destination: "queue://three" }],
-  });
+  const declared = { queues: ["one", "two"], consumers: [{ destination: "queue://three" }] };
+  const before = getConfig("a <-> b, a <-> c", declared);
 
   test.for([
     { rule: "no queues if nothing changed", after: before, fed: [], resting: [] },
     {
       rule: "no queues if it only adds",
-      after: getConfig("a <-> b, a <-> c, a <-> d", { queues: ["one", "two", "three", "four"] }),
+      after: getConfig("a <-> b, a <-> c, a <-> d", {
+        ...declared,
+        queues: ["one", "two", "four"],
+      }),
       fed: [],
       resting: [],
     },
     {
       rule: "both queues of a removed two-way link",
-      after: getConfig("a <-> b, b <-> c", { queues: ["one", "two", "three"] }),
+      after: getConfig("a <-> b, b <-> c", declared),
       fed: ["spanmq-test-a-in-c-to_-a"],
       resting: ["spanmq-test-a-sys-undelivered-to_-c"],
     },
     {
       rule: "only the queue of a removed direction",
-      after: getConfig("a <-> b, a -> c", { queues: ["one", "two", "three"] }),
+      after: getConfig("a <-> b, a -> c", declared),
       fed: ["spanmq-test-a-in-c-to_-a"],
       resting: [],
     },
     {
       rule: "removed declared queues, including a declared consumer's",
       after: getConfig("a <-> b, a <-> c", { queues: ["one"] }),
-      fed: [],
+      fed: ["spanmq-test-a-sys-exhausted-q-three"],
       resting: ["spanmq-test-a-q-two", "spanmq-test-a-q-three"],
     },
   ])("$rule", ({ after, fed, resting }) => {

@@ -534,12 +534,10 @@ describe("a promotion of durable subscriptions", () => {
           : call(),
       );
     const promotion = net.startPromotion("us", "eu");
-    await net.run(3 * minuteMs);
+    // Redefine between two retries, because a retry would recreate the deleted subscription.
+    await net.run(3 * minuteMs + 20_000);
 
-    // The promotion recreates the deleted subscription, and a client approves only one removal.
-    const redefine = () => net.visit("eu", prices, { selector: "JMSPriority = 4" });
-    await redefine();
-    await redefine();
+    await net.visit("eu", prices, { selector: "JMSPriority = 4" });
     await promotion.wait(10 * minuteMs);
 
     expect(await net.visit("eu", second, { durable: other })).toEqual(["early"]);
