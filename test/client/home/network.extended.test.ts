@@ -24,6 +24,7 @@ const settings = {
     { destination: "queue://homed.>", home: "us", visibilityTimeoutSeconds: 10 },
     {
       destination: "queue://homed.poison.fifo",
+      home: "us",
       redeliveryPolicy: { maximumRedeliveries: 1, initialRedeliveryDelay: 0, redeliveryDelay: 0 },
     },
   ],
