@@ -55,9 +55,7 @@ export function describeProtections(network: Network): string[] {
       : "";
     return `${policy.destination}${exceptions} at ${primary.id}: ${standby.mode} copies at ${standby.broker}${note}`;
   });
-  const ofLinks = standbyLinks
-    .filter((link) => protectsAnything(network, link))
-    .map((link) => describeStandbyLink(network, link));
+  const ofLinks = standbyLinks.map((link) => describeStandbyLink(network, link));
   return [...ofLinks, ...ofPolicies];
 }
 

@@ -534,8 +534,8 @@ describe("a promotion of durable subscriptions", () => {
           : call(),
       );
     const promotion = net.startPromotion("us", "eu");
-    // Redefine between two retries, because a retry would recreate the deleted subscription.
-    await net.run(3 * minuteMs + 20_000);
+    // Redefine just after a retry, because the next one would recreate the deleted subscription.
+    await net.run(3 * minuteMs + 2_000);
 
     await net.visit("eu", prices, { selector: "JMSPriority = 4" });
     await promotion.wait(10 * minuteMs);
