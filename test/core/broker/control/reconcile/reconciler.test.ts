@@ -5,7 +5,9 @@ import {
   getPresenceId,
   getPresenceScope,
 } from "../../../../../core/broker/destinations/snapshot.ts";
+import { destinationRows } from "../../../../../core/broker/state/rows.ts";
 import { getDemandBucket, withBucketBumped } from "../../../../../core/demand/publish.ts";
+import { toDestination } from "../../../../../core/destination/destination.ts";
 import { type BrokerId, brokerId, linkId } from "../../../../../core/ids.ts";
 import { createLinkRecord } from "../../../../../core/link/link.ts";
 import type { ResourceManager } from "../../../../../core/ports/resources.ts";
@@ -141,4 +143,27 @@ describe("while creating one of a destination's resources fails", () => {
     expect(toC).toMatchObject([{ event: { event: "demand-ack", link: "a:to-c", version: 1 } }]);
     expect([await hintReconciles(b), await hintReconciles(c)]).toEqual([false, false]);
   });
+});
+
+// CDK code can declare such names, with a warning. Each matches itself and the other.
+test("reconciles a declared queue whose name is a pattern only once", async () => {
+  const queues = ["orders.new", "orders.*", "orders.>"];
+  const { ports, broker, stateStore } = await createControlHarness({ queues });
+  for (const name of queues) {
+    const key = `queue://${name}`;
+    await destinationRows(stateStore).write(
+      key,
+      { destination: toDestination(key), owner: "declared", madeAt: 0 },
+      undefined,
+    );
+  }
+  const leased: string[] = [];
+  const write: typeof stateStore.write = (kind, scope, id, value, revision) => {
+    if (kind === "lease" && value !== undefined && leased.push(id) > 10)
+      throw new Error(`endless reconciliation: ${leased}`);
+    return stateStore.write(kind, scope, id, value, revision);
+  };
+  const counting = { ...ports, stateStore: { ...stateStore, write } };
+  await reconcileDestination(counting, broker, "queue://orders.*", false, 1);
+  expect(leased).toEqual(["queue://orders.*", "queue://orders.new"]);
 });
