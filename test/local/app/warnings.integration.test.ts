@@ -113,6 +113,7 @@ afterAll(() => app?.stop().finally(takeDenials));
 
 test("warns of synthesis's errors and SpanMQ's warnings, and of an unreadable event source", () => {
   expect(startWarnings).toEqual([
+    expect.stringMatching(/^Us: .*did you mean "orders.new"/),
     expect.stringMatching(/^Us: .*"orders\.\*" declares one destination/),
     expect.stringMatching(/^Web\/Jobs: planted error/),
     expect.stringMatching(/^Web\/bad: .* sqs:ReceiveMessage on .*:jobs, .*addConsumer/),
@@ -144,10 +145,9 @@ test("the tests' IAM check finds a denied background call", async () => {
   await vi.waitFor(() => expect(takeDenials()).toContainEqual(sweep), longWait);
 });
 
-test.each([/^notice: Us: .*did you mean "orders.new"/, /^notice: Web\/Items: .* as one table/])(
-  "prints %s",
-  (pattern) => expect(lines.filter((line) => pattern.test(line))).toHaveLength(1),
-);
+test("prints a notice for a table with replicas", () => {
+  expect(lines.filter((line) => /^notice: Web\/Items: .* as one table/.test(line))).toHaveLength(1);
+});
 
 test("accepts granted and awaited calls, and SpanMQ's own background calls", async () => {
   const actions = [
