@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { getAddresses } from "../../combinations/network.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
 import { currentCheckout, importFrom } from "../support/checkout.ts";
@@ -141,3 +142,27 @@ test("a broker of the previous release keeps its filter policies beside an upgra
   );
   expect(filters).not.toEqual([]);
 });
+
+test.for(["beforeConfiguration", "afterConfiguration"])(
+  "a rollback %s keeps a backlog that the new redelivery limit has moved",
+  async (step) => {
+    const us = { region: regions.us, queues: ["plain"], consumers: [{ destination: "plain" }] };
+    const { aws, upgrade } = await deployRelease(previous, { network: "shop", brokers: { us } });
+    const addresses = getAddresses("us");
+    const QueueUrl = addresses.queueUrl(addresses.queue("plain"));
+    const call = (operation: string, input: object) =>
+      aws.perform({ service: "sqs", operation, region: regions.us, input: { QueueUrl, ...input } });
+    const peek = () => call("ReceiveMessage", { VisibilityTimeout: 0, MaxNumberOfMessages: 10 });
+    call("SendMessage", { MessageBody: "healthy" });
+    for (let count = 0; count < 7; count += 1) peek();
+
+    async function moveAndFail(): Promise<never> {
+      expect(peek().Messages ?? []).toEqual([]);
+      await sleep(1_000);
+      throw new Error("planned failure");
+    }
+    await expect(upgrade("us", { [step]: moveAndFail })).rejects.toThrow(/^planned failure/);
+    await sleep(60_000);
+    expect(peek().Messages).toMatchObject([{ Body: "healthy" }]);
+  },
+);
