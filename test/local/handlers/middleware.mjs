@@ -1,11 +1,11 @@
 import middy from "@middy/core";
-import { connect, dynamoStore, spanmqMiddleware } from "../../../client/index.ts";
+import { connect, dynamoStore, workerMiddleware } from "../../../client/index.ts";
 
 const connection = await connect();
 const once = { store: dynamoStore({ table: "once" }), handlerTimeout: 60_000 };
 
 export const handler = middy()
-  .use(spanmqMiddleware({ once }))
+  .use(workerMiddleware({ once }))
   .handler((event) =>
     event.consume(({ text, subject, brokerPath }) =>
       connection.send("queue://results", { text, subject, brokerPath }),
@@ -13,7 +13,7 @@ export const handler = middy()
   );
 
 export const transcode = middy()
-  .use(spanmqMiddleware())
+  .use(workerMiddleware())
   .handler((event) =>
     event.consume(({ text }) => {
       if (text === "later") return { later: 0 };
@@ -22,7 +22,7 @@ export const transcode = middy()
   );
 
 export const archive = middy()
-  .use(spanmqMiddleware({ once }))
+  .use(workerMiddleware({ once }))
   .handler((event) =>
     event.consumeBatch((messages) =>
       connection.send(
