@@ -42,7 +42,7 @@ export function toInputOf(checkout: string, input: ReleasedInput): NetworkInput 
 }
 
 /** Follows the changelog: removes the former keys, and permits FIFO queues without a home. */
-export function upgradeInput({ edition: _, ...input }: ReleasedInput): NetworkInput {
+function upgradeInput({ edition: _, ...input }: ReleasedInput): NetworkInput {
   const json = JSON.stringify(input, (key, value) =>
     formerKeys.includes(key) ? undefined : value,
   );

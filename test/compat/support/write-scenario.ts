@@ -77,7 +77,7 @@ export const durableSubscriptions = [
   { broker: "eu", topic: "prices.fifo", name: "ordered", options: {} },
 ] as const;
 
-export const everyHeader: SendOptions = {
+const everyHeader: SendOptions = {
   correlationId: 'say "hello"',
   replyTo: "queue://replies",
   type: "order",

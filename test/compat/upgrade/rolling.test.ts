@@ -1,3 +1,4 @@
+import type { ReceiveMessageResult } from "@aws-sdk/client-sqs";
 import { expect, test } from "vitest";
 import { getAddresses } from "../../combinations/network.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
@@ -152,7 +153,11 @@ test.for(["beforeConfiguration", "afterConfiguration"])(
     const QueueUrl = addresses.queueUrl(addresses.queue("plain"));
     const call = (operation: string, input: object) =>
       aws.perform({ service: "sqs", operation, region: regions.us, input: { QueueUrl, ...input } });
-    const peek = () => call("ReceiveMessage", { VisibilityTimeout: 0, MaxNumberOfMessages: 10 });
+    const peek = () =>
+      call("ReceiveMessage", {
+        VisibilityTimeout: 0,
+        MaxNumberOfMessages: 10,
+      }) as ReceiveMessageResult;
     call("SendMessage", { MessageBody: "healthy" });
     for (let count = 0; count < 7; count += 1) peek();
 
