@@ -11,6 +11,7 @@ import type { Commit } from "../connection/commit-store.ts";
 import { reportToDefaultConnection } from "../connection/default.ts";
 import { getHost } from "../connection/transaction-host.ts";
 import { invalidArgument, SpanMqError } from "../errors/errors.ts";
+import { trackSend } from "../handling/started-sends.ts";
 import { announceCall, runInBackground } from "../tracing/local-checks.ts";
 import {
   decodeCallRecord,
@@ -64,7 +65,14 @@ export function transact(
   handler: (tx: TransactionContext) => unknown,
   options: TransactOptions,
 ): Promise<TransactResult>;
-export async function transact(
+export function transact(
+  handler: (tx: TransactionContext) => unknown,
+  options: TransactOptions,
+): Promise<TransactResult> {
+  return trackSend(commitAndSend(handler, options));
+}
+
+async function commitAndSend(
   handler: (tx: TransactionContext) => unknown,
   options: TransactOptions,
 ): Promise<TransactResult> {

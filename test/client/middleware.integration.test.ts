@@ -506,14 +506,15 @@ describe("consumeBatch", () => {
     expect(listTexts(handler)).toEqual([["a1", "b1"], ["a2", "b2"], ["a2"], ["b2"], ["b3"]]);
   });
 
-  test("remembers between invocations that a handler returns its successes", async () => {
+  test("refuses a list of successes, and acknowledges an empty array", async () => {
     const run = middy()
       .use(workerMiddleware({ network: "orders", broker: "us" }))
+      // @ts-expect-error
       .handler((event) => event.consumeBatch((all) => all.filter(({ text }) => text === "ok")));
     const responses = [];
     for (const id of ["no", "ok", "no"])
       responses.push(await run({ Records: [aRecord(id)] } as WorkerEvent, {} as Context));
-    expect(responses).toEqual([failures(), failures(), failures("no")]);
+    expect(responses).toEqual([failures(), failures("ok"), failures()]);
   });
 
   test("passes at most 1,000 messages per call", async () => {

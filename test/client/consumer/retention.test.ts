@@ -32,7 +32,9 @@ test.for([
 ] as const)("dead-letters a message that %s", async ([, ageMs, handler, reason]) => {
   for (const method of ["consume", "consumeBatch"] as const) {
     const broker = startAtAge(ageMs);
-    await broker.connection[method]("jobs", handler);
+    await (method === "consume"
+      ? broker.connection.consume("jobs", handler)
+      : broker.connection.consumeBatch("jobs", handler));
     await advance(5_000);
     expect(listReasons(broker)).toEqual([expect.stringMatching(`over 13 days.*${reason}`)]);
     expect(broker.queue.size).toBe(0);

@@ -2,6 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
 import { isStoreFailure, isUnrecoverable } from "../../../client/errors/errors.ts";
 import type { Verdict } from "../../../client/handling/outcome.ts";
+import { awaitBatchResult } from "../../../client/handling/result.ts";
 import { runBatch } from "../../../client/handling/run-batch.ts";
 import {
   memoryStore,
@@ -63,7 +64,18 @@ describe.each([false, true])("with once: %s", (usesOnce) => {
     ["gives no error", () => ({ failed: [{ message: b }] }), "acknowledge,failed"],
     ["mixes both", () => ({ failed: [a, { message: b, error: fatal }], later: 5 }), "later,dead"],
     ["gives an id an error", () => ({ failed: [{ message: "a", error: fatal }] }), "failed,failed"],
-    ["returns its messages", (all) => all, "acknowledge,acknowledge"],
+    ["returns its messages", (all) => all, "failed,failed"],
+    ["empties its array into the result", (all) => all.splice(0), "failed,failed"],
+    ["returns promises of its messages", (all) => all.map(async (each) => each), "failed,failed"],
+    ["returns an empty array", () => [], "acknowledge,acknowledge"],
+    ["returns rows", () => [{ id: "a", later: 5 }], "acknowledge,acknowledge"],
+    ["postpones in an array", () => Promise.all([undefined, { later: 5 }]), "later,later"],
+    ["settles to its messages", (all) => Promise.allSettled(all), "acknowledge,acknowledge"],
+    [
+      "settles several steps of each",
+      (all) => Promise.allSettled(all.map((each) => Promise.allSettled([1, rejectB(each)]))),
+      "acknowledge,dead",
+    ],
     ["returns other values", () => [1], "acknowledge,acknowledge"],
     ["returns some of its messages", () => [a], "failed,failed"],
     ["returns a message or nothing for each", () => [a, undefined], "failed,failed"],
@@ -90,7 +102,11 @@ describe.each([false, true])("with once: %s", (usesOnce) => {
     ["answers as to Lambda", () => ({ batchItemFailures: [{}] }), "failed,failed"],
   ])("judges a batch whose handler %s", async ([, handler, expected]) => {
     const wrapped = usesOnce ? once(handler, onceOptions()) : handler;
-    expect(summarize(await runBatch(wrapped, [a, b]))).toBe(expected);
+    const awaited = (all: SpanMqMessage[]) => {
+      const batch = [...all];
+      return awaitBatchResult(wrapped(all), batch, wrapped);
+    };
+    expect(summarize(await runBatch(awaited, [a, b]))).toBe(expected);
   });
 });
 

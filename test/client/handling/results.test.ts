@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as z from "zod";
-import { awaitResult } from "../../../client/handling/returned-promises.ts";
+import { awaitResult } from "../../../client/handling/result.ts";
 import {
   createBatchHandler,
   createHandler,
@@ -10,6 +10,7 @@ import {
   onceInLambda,
   transact,
   transactional,
+  type WorkerEvent,
 } from "../../../client/index.ts";
 import { createFakeConnection } from "../../../local/fake/connection.ts";
 import { createQueueEvent, invokeHandler } from "../../../local/index.ts";
@@ -83,6 +84,9 @@ describe.for(Object.entries(consumers))("%s", ([, run]) => {
     ["its message as failed", (message) => ({ failed: [message] })],
     ["its message with an error", (message) => ({ failed: [{ message, error }] })],
     ["its id as failed", ({ id }) => ({ failed: [id] })],
+    ["a rejected result", () => Promise.allSettled([1, Promise.reject(error)])],
+    ["a result that is rejected with text", () => Promise.allSettled([Promise.reject("no")])],
+    ["a nested rejected result", () => [Promise.allSettled([Promise.reject(error)])]],
   ])("retries a message whose handler returns %s", async ([, handler]) => {
     const problems: Error[] = [];
     expect(await run(handler, problems)).toBe(true);
@@ -94,6 +98,9 @@ describe.for(Object.entries(consumers))("%s", ([, run]) => {
     ["other things as failed", ({ id }) => ({ failed: ["a@example.com", { id }] })],
     ["a count of failures", () => ({ failed: 2 })],
     ["fulfilled results", () => Promise.allSettled([1])],
+    ["an error", () => error],
+    ["rows with the column later", () => [{ id: 1, later: 5_000 }]],
+    ["rows with a status and a reason", () => [{ id: 1, status: "rejected", reason: "late" }]],
   ])("acknowledges a message whose handler returns %s", async ([, handler]) => {
     const problems: Error[] = [];
     expect([await run(handler, problems), problems]).toEqual([false, []]);
@@ -107,19 +114,74 @@ describe.for(Object.entries(consumers))("%s", ([, run]) => {
     expect(await run(handler, [])).toBe(isRetried);
   });
 
-  test("acknowledges rejected results, with one warning", async () => {
+  test.for<[string, () => unknown]>([
+    ["Promise.all", () => Promise.all([undefined, { later: 5_000 }])],
+    ["Promise.allSettled", () => Promise.allSettled([undefined, { later: 5_000 }])],
+  ])("postpones a message for a later in %s", async ([, handler]) => {
     const problems: Error[] = [];
-    expect(await run(() => Promise.allSettled([Promise.reject(error)]), problems)).toBe(false);
-    expect(problems).toMatchObject([{ code: "INVALID_RESULT", cause: error }]);
+    expect([await run(handler, problems), problems]).toEqual([true, []]);
   });
 });
 
-test("onceInLambda retries a record whose handler returns it as failed", async () => {
+test.for<[string, (record: object) => unknown]>([
+  ["it as failed", (record) => ({ failed: [record] })],
+  ["a rejected result", () => Promise.allSettled([Promise.reject(error)])],
+  ["a later in an array", () => [{ later: 1 }]],
+])("onceInLambda retries a record whose handler returns %s", async ([, handler]) => {
   const options = { ...onceOptions(), onProblem: () => {} };
-  expect(await isRetriedInLambda(onceInLambda((one) => ({ failed: [one] }), options))).toBe(true);
+  expect(await isRetriedInLambda(onceInLambda(handler, options))).toBe(true);
 });
 
-test("transact commits whatever its function returns", async () => {
+test("transact commits nothing if its function returns a rejected result", async () => {
+  const connection = openFake();
+  const committed = transact(
+    (tx) => Promise.allSettled([tx.send("queue://invoices", "invoice"), Promise.reject(error)]),
+    { table: "once", connection },
+  );
+  await expect(committed).rejects.toBe(error);
+  expect(connection.sent).toEqual([]);
+});
+
+test("a batch handler that returns its messages neither compiles nor acknowledges", async () => {
+  const quiet = { onProblem() {} };
+  const echo = (all: Message[]) => all;
+  const handlers = [
+    // @ts-expect-error
+    createBatchHandler((all) => all.filter(({ text }) => text === "1"), quiet),
+    // @ts-expect-error
+    createBatchHandler(async (all) => all.map((each) => (each.id ? each : undefined)), quiet),
+    // @ts-expect-error
+    createBatchHandler((all) => all.map(async (each) => each), { ...quiet, schema }),
+    // @ts-expect-error
+    createBatchHandler(once(echo, onceOptions()), quiet),
+  ];
+  for (const handler of handlers) expect(await isRetriedInLambda(handler)).toBe(true);
+  // @ts-expect-error
+  void ((event: WorkerEvent) => event.consumeBatch(echo));
+  const connection = openFake();
+  // @ts-expect-error
+  await connection.consumeBatch("jobs", echo);
+  const [delivery] = await Promise.all([connection.deliver("jobs", { body: "1" }), advance(10)]);
+  expect(delivery).toMatchObject({
+    outcome: "retried",
+    error: { code: "INVALID_RESULT" },
+  });
+});
+
+test("a batch handler can return rows, or a value of any other type", async () => {
+  const handlers = [
+    createBatchHandler(() => []),
+    createBatchHandler(async (all) => all.map(({ id, data }) => ({ id, data })), { schema }),
+    createBatchHandler(() => JSON.parse("[1]")),
+    createBatchHandler(() => [JSON.parse("1")]),
+    createBatchHandler((): unknown[] => [1]),
+    createBatchHandler(async (all) => (all.length > 5 ? { failed: all } : undefined)),
+    createBatchHandler((all) => Promise.allSettled(all)),
+  ];
+  for (const handler of handlers) expect(await isRetriedInLambda(handler)).toBe(false);
+});
+
+test("transact commits if its function returns failures as data", async () => {
   const connection = openFake();
   await transact(
     (tx) => {
@@ -157,7 +219,7 @@ describe("an array of promises", () => {
 
   test("differs from data, which can hold a lazy query or a cycle", async () => {
     const then = vi.fn();
-    const data: unknown[] = [{ later: 1 }, { then }];
+    const data: unknown[] = [{ id: 1, later: 1 }, { then }];
     data.push(data);
     expect(await awaitResult(data)).toBe(data);
     await awaitResult([{ then }, work("1")]);
@@ -218,10 +280,18 @@ describe("a batch handler's settled results", () => {
     expect(batches).toEqual([["1", "2", "3"], ...Array(5).fill(["2"])]);
   });
 
-  test("acknowledge with one warning if they are not one for each message", async () => {
-    const onProblem = vi.fn();
-    const handler = createBatchHandler((all) => settleAll(all.slice(1)), { onProblem });
-    for (const _ of [1, 2]) expect(await isRetriedInLambda(handler)).toBe(false);
-    expect(onProblem.mock.calls).toMatchObject([[{ code: "INVALID_RESULT", cause: error }]]);
+  test("count as a throw if they are for other work, even when a part has as many messages", async () => {
+    const indexAll = (all: Message[]) => Promise.all(all.map(work));
+    const handler = createBatchHandler((all) => Promise.allSettled([indexAll(all), "inserted"]), {
+      onProblem() {},
+    });
+    for (const bodies of ["13245", "12"]) {
+      const event = createQueueEvent(
+        "jobs",
+        [...bodies].map((body) => ({ body })),
+      );
+      const { retried } = await invokeHandler(handler, event);
+      expect(retried).toEqual([event.Records[bodies.indexOf("2")]?.messageId]);
+    }
   });
 });

@@ -1,5 +1,12 @@
 import { expect, test, vi } from "vitest";
-import { createHandler, publish, send, transact, transactional } from "../../../client/index.ts";
+import {
+  createHandler,
+  publish,
+  reply,
+  send,
+  transact,
+  transactional,
+} from "../../../client/index.ts";
 import { createFakeConnection, createQueueEvent, invokeHandler } from "../../../local/index.ts";
 
 const options = { table: "once" };
@@ -11,27 +18,45 @@ async function invoke(handler: Parameters<typeof invokeHandler>[0]) {
   return { sentCount: sent.length, problems: connection.problems };
 }
 
-test.for([send, publish])("%o in a transaction still sends, with one problem", async (submit) => {
-  const pay = transactional(async () => {
+const request = { id: "r-1", replyTo: "queue://invoices" };
+
+test.for<[string, () => unknown]>([
+  ["send", () => send("invoices", "i-1")],
+  ["publish", () => publish("invoices", "i-1")],
+  ["reply", () => reply(request, "i-1")],
+  ["send without await", () => void send("invoices", "i-1")],
+  ["send with catch", () => send("invoices", "i-1").catch(() => {})],
+])("the imported %s fails a transaction, which sends nothing", async ([, submit]) => {
+  const pay = transactional(async (_, tx) => {
+    tx.send("receipts", "r-1");
     await Promise.resolve();
-    await submit("invoices", "i-1");
-    throw new Error("the balance is too low");
+    await submit();
   }, options);
-  expect(await invoke(createHandler(pay, { onProblem() {} }))).toMatchObject({
-    sentCount: 2,
-    problems: [
-      { code: "SEND_OUTSIDE_TRANSACTION", message: expect.stringMatching(/invoices.*tx\.send/) },
-    ],
+  const onProblem = vi.fn();
+  const { sent, retried } = await invokeHandler(createHandler(pay, { onProblem }), event());
+  expect([sent, retried.length]).toEqual([[], 2]);
+  expect(onProblem.mock.lastCall?.[0].cause).toMatchObject({
+    code: "SEND_OUTSIDE_TRANSACTION",
+    message: expect.stringMatching(/invoices.*tx\.send/),
   });
 });
 
-test("a test prints the problem of transact", async () => {
-  using log = vi.spyOn(console, "error").mockImplementation(() => {});
-  await invokeHandler(() => transact(() => send("invoices", "i-1"), options), {});
-  expect(log.mock.calls).toEqual([["%s", expect.stringContaining("tx.send")]]);
+test("transact throws the refusal", async () => {
+  const handler = () => transact(() => send("invoices", "i-1"), options);
+  await expect(invokeHandler(handler, {})).rejects.toMatchObject({
+    code: "SEND_OUTSIDE_TRANSACTION",
+  });
 });
 
-test("reports no send through tx, beside the function or after it", async () => {
+test("a connection's send goes out, although nothing commits", async () => {
+  const connection = await createFakeConnection();
+  const error = new Error("the balance is too low");
+  const attempt = () => connection.send("attempts", "a-1").then(() => Promise.reject(error));
+  await expect(transact(attempt, { ...options, connection })).rejects.toBe(error);
+  expect(connection.sent).toHaveLength(1);
+});
+
+test("refuses no send through tx, beside the function or after it", async () => {
   async function handler() {
     const [started, resumed, ended] = [
       Promise.withResolvers<void>(),

@@ -254,14 +254,11 @@ describe.for([false, true])("a returned array, with once: %s", (usesOnce) => {
     ]);
   });
 
-  test("acknowledges with one warning if it is empty", async () => {
-    expect([await deliver(["a"], ["b", "c"]), broker.problemCodes]).toEqual([
-      [],
-      ["INVALID_RESULT"],
-    ]);
+  test("acknowledges if it is empty", async () => {
+    expect([await deliver(["a"], ["b", "c"]), broker.problemCodes]).toEqual([[], []]);
   });
 
-  test("fails the batch if it is empty, and the handler has returned messages before", async () => {
-    expect(await deliver(["ok"], ["a", "b"])).toEqual(["a", "b"]);
+  test("fails the batch if it has all of the messages", async () => {
+    expect(await deliver(["ok-1", "ok-2"])).toEqual(["ok-1", "ok-2"]);
   });
 });

@@ -74,12 +74,12 @@ test("functions at two brokers send and commit without a connection or a scope",
     () => expect(invoices.toSorted()).toEqual(["ordered", "paid", "paid"]),
     longWait,
   );
-  const listReports = () => lines.filter((line) => line.includes("[SEND_OUTSIDE_TRANSACTION]"));
+  const listReports = () => lines.filter((line) => line.includes("use tx.send"));
   expect(listReports()).toEqual([]);
 
   await eu.send("payments", { id: "outside" });
-  await vi.waitFor(() => expect(invoices).toContain("outside"), longWait);
-  expect(listReports()).toEqual([expect.stringContaining("use tx.send")]);
+  await vi.waitFor(() => expect(listReports()).not.toEqual([]), longWait);
+  expect(invoices).not.toContain("outside");
   expect(app.failures()).toEqual([]);
   expect(app.warnings).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { createAppProject } from "./project.ts";
 
 const forms = ["single", "batch", "middleware"];
 const sources = [...forms, "wrapped"].map((form) => `in.${form}`);
-const targets = [...forms, "awaited", "outage"].map((name) => `out.${name}`);
+const targets = [...forms, "awaited", "forgotten", "outage"].map((name) => `out.${name}`);
 
 const { folder } = createAppProject({
   "network.jsonc": {
@@ -37,8 +37,9 @@ const { folder } = createAppProject({
     const sendLater = () => void pending.push(send("out.awaited", "a"));
     const flush = async () => void (await Promise.all([...pending, send("out.awaited", "a")]));
     async function work({ text }) {
-      const sending = send(text, "a");
-      if (text === "out.awaited") await sending;
+      if (text === "out.awaited") await send(text, "a");
+      else if (text === "out.forgotten") send(text, "a");
+      else setImmediate(() => send(text, "a"));
     }
     const inner = createHandler(sendLater);
     const forms = {
@@ -77,12 +78,17 @@ test.each(sources)("accepts the awaited sends of concurrent handlers of %s", asy
   expect(listNewWarnings()).toEqual([]);
 });
 
-test.each(forms)("warns of a send without await in the form %s", async (form) => {
+test.each(forms)("waits for a send without await in the form %s", async (form) => {
+  await deliver(`in.${form}`, "out.forgotten");
+  expect(listNewWarnings()).toEqual([]);
+});
+
+test.each(forms)("warns of a send that starts after its handler in the form %s", async (form) => {
   await deliver(`in.${form}`, `out.${form}`);
   await expectLateSend(`out.${form}`);
 });
 
-test("warns only of the send without await while the standby hangs", async () => {
+test("warns only of the late send while the standby hangs", async () => {
   app.fail("eu", { mode: "hang" });
   await deliver("in.single", "out.awaited");
   await deliver("in.single", "out.outage");
