@@ -34,7 +34,7 @@ test.for([
     const broker = startAtAge(ageMs);
     await (method === "consume"
       ? broker.connection.consume("jobs", handler)
-      : broker.connection.consumeBatch("jobs", handler));
+      : broker.connection.consumeBatch("jobs", () => handler()));
     await advance(5_000);
     expect(listReasons(broker)).toEqual([expect.stringMatching(`over 13 days.*${reason}`)]);
     expect(broker.queue.size).toBe(0);
