@@ -68,14 +68,15 @@ test("does not count failed sends after the commit towards the redelivery limit"
 });
 
 test.for(["AccessDenied", "QueueDoesNotExist", "InvalidParameterValue"])(
-  "acknowledges the input, and keeps and reports an output that is refused with %s",
+  "dead-letters the input, and keeps an output that is refused with %s",
   async (name) => {
     const { broker, connection, handler, store } = setUp();
     failSends(broker, sdkError(name));
     broker.enqueue(["1"]);
     await connection.consume("payments", handler);
     await advance(1_000);
-    expect(broker).toMatchObject({ sent: [], problemCodes: ["OUTPUTS_PENDING"] });
+    expect(broker.sentBodies).toEqual(["1"]);
+    expect(JSON.stringify(broker.sent)).toContain("outputs are pending");
     expect(broker.queue.size).toBe(0);
     expect(await store.listPending(Date.now())).toHaveLength(1);
   },

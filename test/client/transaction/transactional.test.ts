@@ -153,6 +153,26 @@ test("stops a FIFO group at a failed send, and resumes it in order", async () =>
   expect(connection.sent).toMatchObject([{ text: "1" }, { text: "2" }]);
 });
 
+test("sends a denied output at the dead letter's next delivery, without running the handler", async () => {
+  const handler = vi.fn(pay);
+  const { connection, deliver } = await consume(handler);
+  vi.spyOn(connection, "send").mockRejectedValueOnce({ code: "ACCESS_DENIED" });
+  expect(await deliver()).toMatchObject({ error: { name: "UnrecoverableError" } });
+  expect(connection.sent).toEqual([]);
+  expect(await deliver()).toEqual({ outcome: "acknowledged" });
+  expect(connection.sent).toHaveLength(1);
+  expect(handler).toHaveBeenCalledOnce();
+});
+
+test("acknowledges a message whose outputs belong to another broker", async () => {
+  const { connection, deliver } = await consume(pay);
+  vi.spyOn(connection, "send").mockRejectedValueOnce(new Error("throttled"));
+  await deliver();
+  Object.assign(getHost(connection).context.config, { network: "other" });
+  expect(await deliver()).toEqual({ outcome: "acknowledged" });
+  expect(connection.problems.at(-1)).toMatchObject({ cause: { code: "BROKER_MISMATCH" } });
+});
+
 test("counts an unprotected output as sent, and reports it", async () => {
   const { connection, deliver } = await consume(pay);
   vi.spyOn(connection, "send").mockRejectedValueOnce({ code: "UNPROTECTED" });
