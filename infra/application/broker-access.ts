@@ -6,6 +6,7 @@ import { type NameOrDefinition, toDestinationText } from "../../core/destination
 import { checkGrant } from "../checks/grantee.ts";
 import { reportGrantsOfOtherKind } from "../checks/warnings.ts";
 import type { Topology } from "../config/topology.ts";
+import { ensureBatchFailures } from "../destinations/batch-failures.ts";
 import {
   grantConsumeByName,
   grantRequestByName,
@@ -103,6 +104,7 @@ export class BrokerAccess implements IBroker {
     this.broker = topology.config.broker;
     this.#scope = scope;
     this.#topology = topology;
+    ensureBatchFailures(scope);
   }
 
   grantSend(grantee: IGrantable, ...destinations: NameOrDefinition[]): Grant {

@@ -28,7 +28,6 @@ export interface DeclaredTopicProps extends EntryContext {
  * @example
  * const prices = broker.topic("prices");
  * prices.addProducer(checkout);
- * prices.addConsumer(billing);
  */
 export class DeclaredTopic extends BrokerDestination {
   /** The underlying SNS topic, whether the stack creates it or it is an existing one. */
@@ -75,8 +74,9 @@ export class DeclaredTopic extends BrokerDestination {
    * this topic's messages here. The function gets the permissions and the environment that
    * `workerMiddleware()` needs.
    *
-   * @param consumer Receives SNS events.
-   * @param options A topic has no event source to configure. Synthesis reports any options.
+   * @param consumer Receives SNS events. Synthesis fails unless it has a `deadLetterQueue` or an
+   * `onFailure` destination.
+   * @param options A topic has no event source to configure. Synthesis refuses any options.
    * @throws If the topic is FIFO, because SNS cannot deliver FIFO topics to Lambda.
    */
   addConsumer(consumer: IFunction, options?: never): void {

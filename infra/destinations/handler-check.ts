@@ -1,4 +1,4 @@
-// Looks for a SpanMQ handler in the bundle of a function that is declared to count its failures.
+// Looks for a SpanMQ handler in the bundle of a function.
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -8,12 +8,20 @@ import { handlerMarker } from "../../core/config/handler-marker.ts";
 import { getFunction } from "./function-environment.ts";
 
 const externalImport = /\b(from|import|require)\s*\(?\s*["']spanmq["'/]/;
+const handlerName = /\b(createHandler|createBatchHandler|workerMiddleware|onceInLambda)\b/;
+
+interface Bundle {
+  /** The scripts at the top of the function's code. */
+  readonly text: string;
+  /** The code is a single script. Other code may load SpanMQ from anywhere. */
+  readonly isComplete: boolean;
+}
 
 /** Prints a notice if the function's bundle has no handler that counts. Changes no resource. */
 export function reportMissingHandler(consumer: IFunction, label: string): void {
   const fn = getFunction(consumer);
-  const bundle = readBundle(fn);
-  if (bundle === undefined || bundle.includes(handlerMarker) || externalImport.test(bundle)) return;
+  const { text, isComplete } = readBundle(fn);
+  if (!isComplete || text.includes(handlerMarker) || externalImport.test(text)) return;
   Annotations.of(fn).addInfoV2(
     "spanmq:no-handler",
     `${label}: ${fn.node.path} has countsFailures, but its bundle has no SpanMQ handler that ` +
@@ -22,15 +30,26 @@ export function reportMissingHandler(consumer: IFunction, label: string): void {
   );
 }
 
-/** Returns a function's code, if it is a single script. Other code may load SpanMQ from anywhere. */
-function readBundle(fn: IFunction): string | undefined {
+/** Whether a SpanMQ handler lists the function's failed messages. Undefined if its code does not tell. */
+export function hasQueueHandler(consumer: IFunction): boolean | undefined {
+  const { text, isComplete } = readBundle(getFunction(consumer));
+  // A minifier keeps the texts of errors, and the names of external imports.
+  if (text.includes(handlerMarker) || /["']onceInLambda["']/.test(text)) return true;
+  if (externalImport.test(text) && handlerName.test(text)) return true;
+  return isComplete ? false : undefined;
+}
+
+function readBundle(fn: IFunction): Bundle {
+  const unknown = { text: "", isComplete: false };
   const staging = fn.node.tryFindChild("Code")?.node.tryFindChild("Stage");
   const folder = (staging as AssetStaging | undefined)?.absoluteStagedPath;
   // If this command skips the stack's bundling, the folder is the project's source.
-  if (!folder || !Stack.of(fn).bundlingRequired) return undefined;
-  if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory()) return undefined;
+  if (!folder || !Stack.of(fn).bundlingRequired) return unknown;
+  if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory()) return unknown;
   const entries = readdirSync(folder, { withFileTypes: true });
-  if (entries.some((entry) => entry.isDirectory())) return undefined;
-  const [script, another] = entries.filter(({ name }) => /\.[cm]?js$/.test(name));
-  return script?.isFile() && !another ? readFileSync(join(folder, script.name), "utf8") : undefined;
+  const scripts = entries.filter(({ name }) => /\.[cm]?js$/.test(name));
+  const files = scripts.filter((entry) => entry.isFile());
+  const text = files.map(({ name }) => readFileSync(join(folder, name), "utf8")).join("\n");
+  const isSingleScript = scripts.length === 1 && files.length === 1;
+  return { text, isComplete: isSingleScript && !entries.some((entry) => entry.isDirectory()) };
 }

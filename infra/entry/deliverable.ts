@@ -27,21 +27,19 @@ export function checkDelivery(
     );
   if (!areDifferent(bucket.env.region, queue.env.region)) return;
   const problem = describeRegions("bucket", bucket.env.region, queue, destination);
-  if (Resource.isOwnedResource(bucket)) throw new Error(`${bucket.node.path}: ${problem}`);
-  // A bucket that is imported by its name gets its stack's region, and may be elsewhere.
+  // A bucket that is imported without a region gets that of its stack, and may be elsewhere.
+  if (Resource.isOwnedResource(bucket) || bucket.env.region !== Stack.of(bucket).region)
+    throw new Error(`${bucket.node.path}: ${problem}`);
   Annotations.of(bucket).addWarningV2("spanmq:entry-delivery", problem);
 }
 
 /** Checks the app's schedules and rules, whose settings the queue never sees. */
 export function checkTargets(queue: IQueue, destination: string): void {
-  function checkSchedule(schedule: CfnSchedule): void {
+  function checkSchedule(schedule: CfnSchedule): string[] {
     const { region } = Stack.of(schedule);
     const { arn } = schedule.target as CfnSchedule.TargetProperty;
-    if (arn === queue.queueArn && areDifferent(region, queue.env.region))
-      Annotations.of(schedule).addWarningV2(
-        "spanmq:entry-delivery",
-        describeRegions("schedule", region, queue, destination),
-      );
+    if (arn !== queue.queueArn || !areDifferent(region, queue.env.region)) return [];
+    return [`${schedule.node.path}: ${describeRegions("schedule", region, queue, destination)}`];
   }
 
   function lacksGroup(rule: CfnRule): boolean {
@@ -57,7 +55,8 @@ export function checkTargets(queue: IQueue, destination: string): void {
     const errors: string[] = [];
     for (const resource of queue.node.root.node.findAll().filter(CfnResource.isCfnResource)) {
       const type = resource.cfnResourceType;
-      if (type === "AWS::Scheduler::Schedule") checkSchedule(resource as CfnSchedule);
+      if (type === "AWS::Scheduler::Schedule")
+        errors.push(...checkSchedule(resource as CfnSchedule));
       if (type === "AWS::Events::Rule" && queue.fifo && lacksGroup(resource as CfnRule))
         errors.push(
           `${resource.node.path} cannot send to the FIFO entry queue of ${destination}: give the ` +

@@ -88,7 +88,7 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
     });
     const { logGroup } = this;
     if (props.atomicCommits !== false)
-      this.transactionTable = props.transactionTable ?? this.#createTable();
+      this.transactionTable = props.transactionTable ?? new AuditTable(this, "Transactions");
     const transactionTable = this.transactionTable?.tableName;
     const task = createTask(this, props, { topology, logGroup, transactionTable });
     this.grantPrincipal = task.taskRole;
@@ -133,13 +133,6 @@ export class GatewayService extends Construct implements ec2.IConnectable, IGran
     const targets = balancer.openwireTargets;
     this.alarms = createAlarms(this, { service, targets, logGroup, desiredCount, cpu });
     applyResourceSettings(this, topology);
-  }
-
-  #createTable(): AuditTable {
-    const table = new AuditTable(this, "Transactions");
-    // The table can hold committed messages that no gateway has sent yet.
-    table.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE);
-    return table;
   }
 
   #createCluster(vpc: ec2.IVpc): ecs.ICluster {

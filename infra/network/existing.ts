@@ -18,6 +18,7 @@ import {
 } from "../../core/destination/destination.ts";
 import { findExisting, toExistingResources } from "../../core/destination/existing.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
+import { refuseUnknownOptions } from "../checks/unknown-options.ts";
 
 /** Gives one of your own queues or topics a name in the network. See `withExisting`. */
 export interface ExistingDestination {
@@ -53,6 +54,7 @@ export function withExisting(
 }
 
 function addDestination(network: Network, entry: ExistingDestination): Network {
+  refuseUnknownOptions("withExisting", entry, ["broker", "name", "resource", "encryptionKey"]);
   const broker = network.brokers.find(({ id }) => id === entry.broker);
   if (!broker) {
     const known = network.brokers.map(({ id }) => id).join(", ");

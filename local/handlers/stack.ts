@@ -22,6 +22,8 @@ export function addHandlers(stack: BrokerStack, handlers: readonly CheckedHandle
       handler: "index.handler",
       code: Code.fromInline("// The local runtime loads the module."),
       timeout: Duration.seconds(timeoutSeconds),
+      // A topic accepts only a function with a failure destination. Nothing is sent there locally.
+      ...(handler.destination.kind === "topic" && { deadLetterQueue: stack.resources.deadLetters }),
     });
     (fn.node.defaultChild as CfnFunction).addMetadata("spanmq:entry", functionName);
     try {

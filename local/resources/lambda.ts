@@ -35,6 +35,7 @@ export const lambda: Family = {
     ignored: [
       "Architectures",
       "Code",
+      "DeadLetterConfig",
       "Description",
       "LoggingConfig",
       "MemorySize",

@@ -248,6 +248,21 @@ describe("checks a source at synthesis", () => {
       at: far,
       says: "in eu-west-1",
     },
+    {
+      what: "a bucket that is imported with another region",
+      add: (stack: Stack, entry: Entries) =>
+        notify(
+          Bucket.fromBucketAttributes(stack, "Bucket", { bucketName: "media", region: far.region }),
+          entry("uploads"),
+        ),
+      says: "a bucket in eu-west-1",
+    },
+    {
+      what: "a schedule in another region",
+      add: (stack: Stack, entry: Entries) => addSchedule(stack, entry("uploads")),
+      at: far,
+      says: "a schedule in eu-west-1",
+    },
     { what: "a bucket that feeds FIFO", add: addBucket("jobs.fifo"), says: "S3 cannot" },
     { what: "a standard topic that feeds FIFO", add: addTopic("jobs.fifo"), says: "a FIFO topic" },
     { what: "a rule without a group", add: addBareRule("jobs.fifo"), says: "messageGroupId" },
@@ -260,12 +275,6 @@ describe("checks a source at synthesis", () => {
       what: "an imported bucket that seems to be in another region",
       add: (stack: Stack, entry: Entries) =>
         notify(Bucket.fromBucketName(stack, "Bucket", "media"), entry("uploads")),
-      at: far,
-      says: /^warning.*eu-west-1/,
-    },
-    {
-      what: "a schedule in another region",
-      add: (stack: Stack, entry: Entries) => addSchedule(stack, entry("uploads")),
       at: far,
       says: /^warning.*eu-west-1/,
     },

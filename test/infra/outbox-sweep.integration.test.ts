@@ -1,7 +1,13 @@
-import { Stack } from "aws-cdk-lib";
+import { RemovalPolicy, Stack } from "aws-cdk-lib";
 import { Match, Template } from "aws-cdk-lib/assertions";
-import { expect, test } from "vitest";
-import { AuditTable, OutboxSweep, type OutboxSweepProps } from "../../infra/index.ts";
+import { Code } from "aws-cdk-lib/aws-lambda";
+import { describe, expect, test } from "vitest";
+import {
+  AuditTable,
+  OutboxSweep,
+  type OutboxSweepProps,
+  SpanMqFunction,
+} from "../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../infra/network/read-network.ts";
 import { anApp, pair, usAccount } from "../support/template/networks.ts";
 
@@ -60,4 +66,55 @@ test("alarms on failed or missing sweeps, through the broker's alarm topic", () 
 test("refuses another region, and an empty list of destinations", () => {
   expect(() => synthesise({}, "eu-west-1")).toThrow("put it and its table in us-east-1");
   expect(() => synthesise({ destinations: [] })).toThrow("needs the outputs' destinations");
+});
+
+describe("a function's table", () => {
+  function setUp() {
+    const stack = new Stack(anApp(), "App", { env: { account: usAccount, region: "us-east-1" } });
+    const fn = new SpanMqFunction(stack, "Pay", { code: Code.fromInline("//"), handler: "a.b" });
+    const addSweep = (table: AuditTable) =>
+      new OutboxSweep(stack, "Sweep", {
+        network: parseNetworkOrThrow(pair),
+        broker: "us",
+        table,
+        destinations: ["a"],
+      });
+    const readPolicies = () =>
+      Object.values(Template.fromStack(stack).findResources("AWS::DynamoDB::Table")).map(
+        ({ DeletionPolicy }) => DeletionPolicy,
+      );
+    return { stack, fn, table: new AuditTable(stack, "Once"), addSweep, readPolicies };
+  }
+
+  test("is refused if only another table has a sweep", () => {
+    const { stack, fn, table, addSweep, readPolicies } = setUp();
+    table.grantTransactions(fn);
+    addSweep(new AuditTable(stack, "Other"));
+    expect(readPolicies).toThrow(/App\/Pay leaves unsent.*OutboxSweep.*fn\.role/);
+  });
+
+  test("outlives its stack if it has transactions, unlike one with only claims", () => {
+    const { stack, fn, table, addSweep, readPolicies } = setUp();
+    table.grantTransactions(fn);
+    addSweep(table);
+    new AuditTable(stack, "Claims").grantClaims(fn);
+    expect(readPolicies()).toEqual(["RetainExceptOnCreate", "Delete"]);
+  });
+
+  test("needs no sweep if an app with its own scheduler grants the role", () => {
+    const { fn, table, readPolicies } = setUp();
+    table.grantTransactions(fn.role ?? fn);
+    expect(readPolicies()).toEqual(["RetainExceptOnCreate"]);
+  });
+
+  test("keeps the removal policy that the app sets, whichever call comes first", () => {
+    const { stack, fn, table, addSweep, readPolicies } = setUp();
+    table.applyRemovalPolicy(RemovalPolicy.DESTROY);
+    addSweep(table);
+    const other = new AuditTable(stack, "Other");
+    other.grantTransactions(fn.grantPrincipal);
+    other.applyRemovalPolicy(RemovalPolicy.DESTROY);
+    other.grantTransactions(fn.grantPrincipal);
+    expect(readPolicies()).toEqual(["Delete", "Delete"]);
+  });
 });

@@ -155,6 +155,11 @@ async function addStacks(checkout: string, app: App): Promise<void> {
     runtime: lambda.Runtime.NODEJS_24_X,
     handler: "index.handler",
     code: lambda.Code.fromInline("exports.handler = async () => {};"),
+    deadLetterQueue: sqs.Queue.fromQueueArn(
+      stack,
+      "Failed",
+      "arn:aws:sqs:us-east-1:111111111111:failed",
+    ),
   });
   us?.queue("declared.in.code").addConsumer(consumer);
   us?.topic("declared.in.code").addConsumer(consumer);
@@ -229,7 +234,7 @@ async function addStacksSince05(checkout: string, app: App): Promise<void> {
     batchSize: 100,
     maxBatchingWindow: Duration.seconds(5),
   });
-  new infra.AuditTable(stack, "Commits").grantTransactions(worker);
+  new infra.AuditTable(stack, "Commits").grantTransactions(worker.grantPrincipal);
 }
 
 async function addStacksSince06(checkout: string, app: App): Promise<void> {

@@ -20,7 +20,12 @@ test.for([
 ] as const)("a function on the $kind gets $warnings warnings", ({ kind, name, warnings }) => {
   const stack = buildTestStack(network, "us");
   const code = Code.fromInline("exports.handler = () => {};");
-  const props = { runtime: Runtime.NODEJS_22_X, handler: "index.handler", code };
+  const props = {
+    runtime: Runtime.NODEJS_22_X,
+    handler: "index.handler",
+    code,
+    deadLetterQueueEnabled: true,
+  };
   stack[kind](name).addConsumer(new LambdaFunction(stack, "Ledger", props));
   const pattern = Match.stringLikeRegexp("subscriber of its own at us");
   expect(Annotations.fromStack(stack).findWarning("*", pattern)).toHaveLength(warnings);

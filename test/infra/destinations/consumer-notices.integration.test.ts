@@ -24,6 +24,7 @@ function aFunction(id: string, props = {}) {
     runtime: Runtime.NODEJS_24_X,
     handler: "i.h",
     code,
+    deadLetterQueueEnabled: true,
     ...props,
   });
 }

@@ -115,6 +115,7 @@ describe("withExisting", () => {
       runtime: Runtime.NODEJS_24_X,
       code: Code.fromInline("//"),
       handler: "index.handler",
+      deadLetterQueueEnabled: true,
     });
     us.queue("jobs.fifo").addConsumer(worker);
     us.topic("prices").addConsumer(worker);

@@ -47,15 +47,17 @@ describe("a broker's own stack", () => {
   const stack = buildTestStack(input, "us");
   const { ours, plain } = addFunctions(stack);
   stack.queue("own", { deadLetterQueue: { queue: stack.queue("bare").queue, maxReceiveCount: 9 } });
-  for (const name of ["ours", "listed", "off", "workers", "own", "mixed1"])
+  for (const name of ["ours", "off", "workers", "own", "mixed1"])
     stack.queue(name).addConsumer(ours);
-  for (const name of ["plain", "on", "mixed1", "mixed2"]) stack.queue(name).addConsumer(plain);
+  for (const name of ["plain", "on", "listed", "mixed1", "mixed2"])
+    stack.queue(name).addConsumer(plain);
   stack.queue("mixed2").addConsumer(ours);
   stack.queue("alias").addConsumer(ours.addAlias("live") as IFunction);
   stack.queue("batches.fifo").addConsumer(ours, { batchSize: 10 });
   stack.queue("optin").addConsumer(plain, { countsFailures: true });
   stack.queue("optout").addConsumer(ours, { countsFailures: false });
-  for (const name of ["app:on", "app:listed"]) stack.durableSubscription(name).addConsumer(ours);
+  stack.durableSubscription("app:on").addConsumer(ours);
+  stack.durableSubscription("app:listed").addConsumer(plain);
   const template = resolveTemplate(stack);
   const queues = template.ofType("AWS::SQS::Queue").map(({ properties }) => properties);
   const config = JSON.parse(template.ofType("Custom::SpanMQBroker")[0]?.properties.slice);
@@ -122,6 +124,19 @@ describe("a broker's own stack", () => {
   });
 });
 
+test.for(["own", "imported"])(
+  "an %s broker refuses a SpanMqFunction whose entry lacks countsFailures",
+  (kind) => {
+    const stack = buildTestStack(input, "us");
+    const attributes = { network: readNetwork(input), broker: "us" };
+    const broker = kind === "own" ? stack : Broker.fromNetwork(stack, "Us", attributes);
+    const { ours } = addFunctions(stack);
+    for (const source of [broker.queue("listed"), broker.durableSubscription("app:listed")])
+      expect(() => source.addConsumer(ours)).toThrow('Set "countsFailures": true there');
+    expect(() => broker.queue("listed").addConsumer(ours, { countsFailures: false })).not.toThrow();
+  },
+);
+
 test("dispatch may empty the exhausted queue that opting in deletes", () => {
   const stack = buildTestStack({ network: "n", brokers: { us: env } }, "us");
   stack.queue("orders").addConsumer(addFunctions(stack).ours);
@@ -139,7 +154,8 @@ test("on an imported broker, the owner's entry decides, and an unlisted queue ne
   const stack = new Stack(undefined, "App", { env });
   const broker = Broker.fromNetwork(stack, "Us", { network: readNetwork(input), broker: "us" });
   const { ours, plain } = addFunctions(stack);
-  for (const name of ["on", "listed", "bare"]) broker.queue(name).addConsumer(ours);
+  for (const name of ["on", "bare"]) broker.queue(name).addConsumer(ours);
+  broker.queue("listed").addConsumer(plain);
   broker.durableSubscription("app:on").addConsumer(plain);
   broker.queue("unlisted").addConsumer(plain);
   broker.queue("accepted").addConsumer(plain, { countsFailures: true });

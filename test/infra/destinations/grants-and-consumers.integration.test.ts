@@ -1,7 +1,8 @@
-import { type App, Annotations as CdkAnnotations, Duration, Stack } from "aws-cdk-lib";
+import { type App, Duration, Stack } from "aws-cdk-lib";
 import { Annotations, Match, Template } from "aws-cdk-lib/assertions";
 import { Role, ServicePrincipal } from "aws-cdk-lib/aws-iam";
 import {
+  type CfnFunction,
   Code,
   EventInvokeConfig,
   type IFunction,
@@ -26,6 +27,7 @@ function aFunction(stack: Stack, timeout = 10) {
     handler: "index.handler",
     code: Code.fromInline("exports.handler = async () => {}"),
     timeout: Duration.seconds(timeout),
+    deadLetterQueue: Queue.fromQueueArn(stack, "Kept", `arn:aws:sqs:us-east-1:${usAccount}:kept`),
   });
 }
 
@@ -97,8 +99,8 @@ describe("in a user's CDK app", () => {
   test("grantTransactions adds one sparse index, and allows a scan of only that", () => {
     const { shop } = anAppWith((_, shop) => {
       const table = new AuditTable(Stack.of(shop), "Once", { tableName: "once" });
-      table.grantTransactions(shop);
-      table.grantTransactions(shop);
+      table.grantTransactions(shop.grantPrincipal);
+      table.grantTransactions(shop.grantPrincipal);
     });
     const once = `arn:aws:dynamodb:us-east-1:${usAccount}:table/once`;
     const calls = ["GetItem", "PutItem", "DeleteItem", "Scan"];
@@ -414,42 +416,71 @@ test("a destination whose name looks like a pattern grants only itself", () => {
   expect(topics.map((topic) => may(shop, "sns:Publish", topic))).toEqual([true, false]);
 });
 
-test("warns about each topic consumer whose failed events Lambda would discard, unless acknowledged", () => {
-  const { shopStack } = anAppWith((us, fn) => {
-    const stack = Stack.of(fn);
-    const onFailure = new SqsDestination(new Queue(stack, "Failed"));
-    const create = (id: string, props = {}) =>
-      new LambdaFunction(stack, id, {
-        runtime: Runtime.NODEJS_24_X,
-        handler: "index.handler",
-        code: Code.fromInline("//"),
-        ...props,
-      });
-    const later = create("Later");
-    const separate = create("Separate");
-    new EventInvokeConfig(stack, "Config", { function: separate, onFailure });
-    const accepted = create("Accepted");
-    const consumers = [
-      fn,
-      later,
-      separate,
-      accepted,
-      create("Retries", { retryAttempts: 1 }),
-      create("Queue", { deadLetterQueueEnabled: true }),
-      create("Aliased").addAlias("live", { onFailure }),
-      create("Unqualified", { onFailure }).addAlias("live"),
-      LambdaFunction.fromFunctionName(stack, "Imported", "imported"),
-    ];
-    us.topic("prices").addConsumer(create("AcceptedByApp"));
-    CdkAnnotations.of(us.node.root).acknowledgeWarning("spanmq:discarded-events");
-    for (const consumer of consumers) us.topic("prices").addConsumer(consumer as IFunction);
-    CdkAnnotations.of(accepted).acknowledgeWarning("spanmq:discarded-events");
-    later.configureAsyncInvoke({ onFailure });
+describe("a topic's function", () => {
+  type Create = (props?: object) => LambdaFunction;
+  type Build = (create: Create, onFailure: SqsDestination) => unknown;
+
+  function subscribe(
+    build: Build,
+    afterwards?: (fn: LambdaFunction, onFailure: SqsDestination) => void,
+  ) {
+    return anAppWith((us, fn) => {
+      const stack = Stack.of(fn);
+      const onFailure = new SqsDestination(new Queue(stack, "Failed"));
+      const code = Code.fromInline("//");
+      const base = { runtime: Runtime.NODEJS_24_X, handler: "index.handler", code };
+      const create: Create = (props) => new LambdaFunction(stack, "History", { ...base, ...props });
+      const consumer = build(create, onFailure);
+      us.topic("prices").addConsumer(consumer as IFunction);
+      afterwards?.(consumer as LambdaFunction, onFailure);
+    });
+  }
+
+  test.for<[string, Build]>([
+    ["no failure destination", (create) => create()],
+    ["only a retry limit", (create) => create({ retryAttempts: 1 })],
+    [
+      "a destination that its alias lacks",
+      (create, onFailure) => create({ onFailure }).addAlias("live"),
+    ],
+  ])("is refused with %s, and the error shows the subscription", ([, build]) => {
+    expect(() => subscribe(build)).toThrow(
+      /Shop\/History.*"subscriptions": { "history": { "topic": "prices" } }.*queue\("history"\)/,
+    );
   });
-  const annotations = Annotations.fromStack(shopStack);
-  const warnings = annotations.findWarning("*", Match.stringLikeRegexp("spanmq:discarded-events"));
-  const named = warnings.map(({ entry }) => /Shop\/\S+/.exec(String(entry.data))?.[0]);
-  expect(named.sort()).toEqual(["Shop/Fn", "Shop/Retries", "Shop/Unqualified/Aliaslive"]);
-  expect(annotations.findWarning("/Shop/Imported", Match.anyValue())).toEqual([]);
-  expect(annotations.findInfo("/Shop/Imported", Match.stringLikeRegexp("role"))).toHaveLength(1);
+
+  test.for<[string, Build, Parameters<typeof subscribe>[1]?]>([
+    ["a dead-letter queue", (create) => create({ deadLetterQueueEnabled: true })],
+    ["an alias's destination", (create, onFailure) => create().addAlias("live", { onFailure })],
+    [
+      "a later destination",
+      (create) => create(),
+      (fn, onFailure) => fn.configureAsyncInvoke({ onFailure }),
+    ],
+    [
+      "a separate configuration",
+      (create) => create(),
+      (fn, onFailure) => new EventInvokeConfig(fn.stack, "Config", { function: fn, onFailure }),
+    ],
+    [
+      "an overridden property",
+      (create) => create(),
+      (fn) =>
+        (fn.node.defaultChild as CfnFunction).addPropertyOverride(
+          "DeadLetterConfig.TargetArn",
+          arn("sqs", "failed"),
+        ),
+    ],
+  ])("is subscribed with %s", ([, build, afterwards]) => {
+    expect(subscribe(build, afterwards).shop.ofType("AWS::SNS::Subscription")).toHaveLength(1);
+  });
+
+  test("is subscribed if it is imported, because its settings are unknown", () => {
+    const { shopStack } = subscribe((create) =>
+      LambdaFunction.fromFunctionName(create().stack, "Imported", "imported"),
+    );
+    const annotations = Annotations.fromStack(shopStack);
+    expect(annotations.findWarning("/Shop/Imported", Match.anyValue())).toEqual([]);
+    expect(annotations.findInfo("/Shop/Imported", Match.stringLikeRegexp("role"))).toHaveLength(1);
+  });
 });

@@ -1,12 +1,15 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { App, Stack } from "aws-cdk-lib";
+import { App, Stack, Stage } from "aws-cdk-lib";
 import { Annotations, Match, Template } from "aws-cdk-lib/assertions";
-import { Code } from "aws-cdk-lib/aws-lambda";
+import { Code, Runtime, StartingPosition } from "aws-cdk-lib/aws-lambda";
+import { SqsEventSource } from "aws-cdk-lib/aws-lambda-event-sources";
+import { NodejsFunction } from "aws-cdk-lib/aws-lambda-nodejs";
+import { Queue } from "aws-cdk-lib/aws-sqs";
 import { buildSync } from "esbuild";
-import { afterAll, expect, test } from "vitest";
-import { Broker, readNetwork, SpanMqFunction } from "../../../infra/index.ts";
+import { afterAll, describe, expect, test } from "vitest";
+import { AuditTable, Broker, readNetwork, SpanMqFunction } from "../../../infra/index.ts";
 import { usAccount } from "../../support/template/networks.ts";
 
 const env = { region: "us-east-1", account: usAccount };
@@ -90,4 +93,77 @@ test("the notice does not change the template", () => {
     JSON.stringify(template.toJSON()).replace(/\w+\.zip/, ""),
   );
   expect(noticed).toBe(silent);
+});
+
+describe("the CDK's own event source", () => {
+  const reports = ["ReportBatchItemFailures"];
+  const runtime = Runtime.NODEJS_24_X;
+  const inline = { code: Code.fromInline("//"), handler: "index.handler" };
+
+  function createStack(): Stack {
+    const app = new App({ builtinCloudFormationValidation: false });
+    return new Stack(new Stage(app, "Prod"), "App", { env });
+  }
+
+  function readResponseTypes(stack: Stack): unknown[] {
+    const mappings = Template.fromStack(stack).findResources("AWS::Lambda::EventSourceMapping");
+    return Object.values(mappings).map(({ Properties }) => Properties.FunctionResponseTypes);
+  }
+
+  function addPlainFunction(stack: Stack, files: Record<string, string>): void {
+    const fn = new NodejsFunction(stack, "Bill", { ...toCode(files), runtime });
+    fn.addEventSource(new SqsEventSource(new Queue(stack, "Jobs")));
+  }
+
+  test("reports a SpanMqFunction's failures, also through an alias or a version, but not a stream's", () => {
+    const stack = createStack();
+    const fn = new SpanMqFunction(stack, "Bill", inline);
+    const queue = new Queue(stack, "Jobs");
+    for (const target of [fn, fn.addAlias("live"), fn.currentVersion])
+      target.addEventSource(new SqsEventSource(queue));
+    fn.addEventSourceMapping("Own", { eventSourceArn: queue.queueArn });
+    const eventSourceArn = `arn:aws:kinesis:us-east-1:${usAccount}:stream/clicks`;
+    fn.addEventSourceMapping("Stream", {
+      eventSourceArn,
+      startingPosition: StartingPosition.LATEST,
+    });
+    expect(readResponseTypes(stack).toSorted()).toEqual([
+      reports,
+      reports,
+      reports,
+      reports,
+      undefined,
+    ]);
+  });
+
+  test("stays as it is for a SpanMqFunction that only sends", () => {
+    const stack = createStack();
+    const fn = new SpanMqFunction(stack, "Bill", toCode({ "index.js": bundleCall("send") }));
+    fn.addEventSource(new SqsEventSource(new Queue(stack, "Jobs")));
+    expect(readResponseTypes(stack)).toEqual([undefined]);
+  });
+
+  test.for([
+    ["createHandler", reports],
+    ["createBatchHandler", reports],
+    ["workerMiddleware", reports],
+    ["onceInLambda", reports],
+    ["connect", undefined],
+  ] as const)("of a NodejsFunction that calls %s has the response types %j", ([name, types]) => {
+    const stack = createStack();
+    addPlainFunction(stack, { "index.js": bundleCall(name), "node_modules/a/index.js": plain });
+    Broker.fromNetwork(stack, "Us", { network, broker: "us" });
+    expect(readResponseTypes(stack)).toEqual([types]);
+  });
+
+  test.for([
+    ['import{onceInLambda as a}from"spanmq"', reports],
+    ['import{send}from"spanmq"', undefined],
+    ["export const handler = () => ({ batchItemFailures: [] })", undefined],
+  ] as const)("of the code %s has the response types %j", ([code, types]) => {
+    const stack = createStack();
+    new AuditTable(stack, "Once");
+    addPlainFunction(stack, { "index.mjs": code });
+    expect(readResponseTypes(stack)).toEqual([types]);
+  });
 });

@@ -13,7 +13,14 @@ const unlimited = { maximumRedeliveries: -1 };
 const us = {
   ...env,
   queues: ["imported", { name: "existing", arn: `arn:aws:sqs:us-east-1:${usAccount}:legacy` }],
-  consumers: [{ destination: "topic://news", clientID: "app", subscriptionName: "mail" }],
+  consumers: [
+    {
+      destination: "topic://news",
+      clientID: "app",
+      subscriptionName: "mail",
+      countsFailures: false,
+    },
+  ],
   destinationPolicies: [
     { destination: "queue://unlimited", redeliveryPolicy: unlimited },
     { destination: "queue://days", redeliveryPolicy: { initialRedeliveryDelay: 36_000_000 } },

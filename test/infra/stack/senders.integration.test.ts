@@ -1,6 +1,8 @@
 import { type CfnResource, Stack } from "aws-cdk-lib";
 import { Template } from "aws-cdk-lib/assertions";
 import { Code, type IFunction } from "aws-cdk-lib/aws-lambda";
+import { SqsDestination } from "aws-cdk-lib/aws-lambda-destinations";
+import { Queue } from "aws-cdk-lib/aws-sqs";
 import { expect, test } from "vitest";
 import { Broker, BrokerStack, readNetwork, SpanMqFunction } from "../../../infra/index.ts";
 import { anApp, usAccount } from "../../support/template/networks.ts";
@@ -30,7 +32,11 @@ const senders: Record<string, Connect> = {
   ByAlias: (fn) => orders.addProducer(fn.addAlias("live") as IFunction),
   ByImport: (fn) => importBroker("us").queue("orders").addProducer(fn),
   ByEntry: (fn) => us.queue("uploads").entry.grantSendMessages(fn),
-  AlsoConsumer: (fn) => [orders.addProducer(fn), us.topic("prices").addConsumer(fn)],
+  AlsoConsumer: (fn) => [
+    fn.configureAsyncInvoke({ onFailure: new SqsDestination(new Queue(us, "Failed")) }),
+    orders.addProducer(fn),
+    us.topic("prices").addConsumer(fn),
+  ],
 };
 const others: Record<string, Connect> = {
   Consumer: (fn) => [orders.addConsumer(fn), orders.grantConsume(fn)],

@@ -29,7 +29,7 @@ import { App, Duration } from "aws-cdk-lib";
 import { AuditTable, BrokerStack, readNetwork, SpanMqFunction } from "spanmq/cdk";
 
 const names = ["ledger", "audit"];
-const consumers = names.map((subscriptionName) => ({ destination: "topic://paid", clientID: "shop", subscriptionName }));
+const consumers = names.map((subscriptionName) => ({ destination: "topic://paid", clientID: "shop", subscriptionName, countsFailures: true }));
 const network = readNetwork({
   network: "shop",
   brokers: { us: { region: "us-east-1" }, eu: { region: "eu-west-1", topics: ["paid"], consumers } },
@@ -49,7 +49,7 @@ eu.queue("payments").addConsumer(charge);
 for (const name of names) eu.durableSubscription("shop:" + name).addConsumer(book);
 const table = new AuditTable(eu, "Once", { tableName: "once" });
 for (const fn of [charge, book]) {
-  table.grantTransactions(fn);
+  table.grantTransactions(fn.role);
   eu.queue("invoices").addProducer(fn);
 }
 `;

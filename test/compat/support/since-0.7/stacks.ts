@@ -17,6 +17,11 @@ export async function addStacksSince07(checkout: string, app: App): Promise<void
     runtime: lambda.Runtime.NODEJS_24_X,
     handler: "index.handler",
     code: lambda.Code.fromInline("exports.handler = async () => {};"),
+    deadLetterQueue: cdk.aws_sqs.Queue.fromQueueArn(
+      stack,
+      "Failed",
+      "arn:aws:sqs:us-east-1:111111111111:failed",
+    ),
   });
   us.queue("orders").addConsumer(consumer);
   us.queue("orders.fifo").addConsumer(consumer);

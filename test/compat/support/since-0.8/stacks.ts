@@ -4,7 +4,7 @@ import { keysSince08 } from "./keys.ts";
 
 /** Adds functions that count their own failures, in the broker's stack and in another. */
 export async function addStacksSince08(checkout: string, app: App): Promise<void> {
-  const { Stack, aws_lambda: lambda } = requireCdk(checkout);
+  const { Stack, aws_lambda: lambda, aws_sqs: sqs } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
   const us = infra.getBrokerStack(infra.buildNetwork(app, infra.readNetwork(keysSince08)), "us");
   const stack = new Stack(app, "EighthApplication", {
@@ -15,7 +15,12 @@ export async function addStacksSince08(checkout: string, app: App): Promise<void
     handler: "index.handler",
     code: lambda.Code.fromInline("exports.handler = async () => {};"),
   };
-  const consumer = new infra.SpanMqFunction(us, "Consumer", props);
+  const deadLetterQueue = sqs.Queue.fromQueueArn(
+    us,
+    "Failed",
+    "arn:aws:sqs:us-east-1:111111111111:failed",
+  );
+  const consumer = new infra.SpanMqFunction(us, "Consumer", { ...props, deadLetterQueue });
   us.queue("orders").addConsumer(consumer);
   us.topic("news").addConsumer(consumer);
   const plain = new lambda.Function(stack, "Plain", props);

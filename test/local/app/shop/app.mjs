@@ -26,7 +26,12 @@ import { Broker, BrokerStack, readNetwork, SpanMqFunction } from "spanmq/cdk";
 
 const account = "111122223333";
 const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 1000 };
-const audit = { destination: "topic://news", clientID: "shop", subscriptionName: "audit" };
+const audit = {
+  destination: "topic://news",
+  clientID: "shop",
+  subscriptionName: "audit",
+  countsFailures: true,
+};
 const network = readNetwork({
   network: "shop",
   brokers: {

@@ -1,0 +1,33 @@
+// Without `ReportBatchItemFailures`, Lambda deletes the messages that a SpanMQ handler reports as failed.
+
+import { Stage } from "aws-cdk-lib";
+import { CfnEventSourceMapping, type IFunction } from "aws-cdk-lib/aws-lambda";
+import type { IConstruct } from "constructs";
+import { visitResources } from "../constructs/visit.ts";
+import { isMarkedAsCounting } from "./failure-counting.ts";
+import { hasQueueHandler } from "./handler-check.ts";
+
+const watchedStages = new WeakSet<IConstruct>();
+
+/** At synthesis, sets that response type on each SQS event source of a SpanMQ handler in the stage. */
+export function ensureBatchFailures(scope: IConstruct): void {
+  const stage = Stage.of(scope) ?? scope.node.root;
+  if (watchedStages.has(stage)) return;
+  watchedStages.add(stage);
+  visitResources(stage, CfnEventSourceMapping, (mapping: CfnEventSourceMapping) => {
+    // A stream has a starting position, and Amazon MQ needs credentials.
+    const isQueue = !mapping.startingPosition && !mapping.sourceAccessConfigurations;
+    if (!isQueue || mapping.functionResponseTypes?.length) return;
+    const target = findFunction(stage, mapping.functionName);
+    // Lambda would fail the batch of another handler that returns a value of its own.
+    if (target && (hasQueueHandler(target) ?? isMarkedAsCounting(target)))
+      mapping.functionResponseTypes = ["ReportBatchItemFailures"];
+  });
+}
+
+function findFunction(stage: IConstruct, nameOrArn: string): IFunction | undefined {
+  return stage.node
+    .findAll()
+    .filter((node): node is IFunction => "addEventSourceMapping" in node)
+    .find(({ functionName, functionArn }) => [functionName, functionArn].includes(nameOrArn));
+}
