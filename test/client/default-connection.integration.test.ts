@@ -6,6 +6,7 @@ import {
   connect,
   createHandler,
   defineQueue,
+  type Message,
   publish,
   send,
   sweepOutbox,
@@ -128,13 +129,13 @@ test("a signal ends the wait for the connection", async () => {
 });
 
 test("each function in a process uses its own broker, and reads it once", async () => {
-  const pay = transactional(
-    async ({ text }, tx) => {
-      await send("log", `sent ${text}`);
-      tx.send("invoices", `committed ${text}`);
-    },
-    { table },
-  );
+  const commit = transactional(({ text }, tx) => tx.send("invoices", `committed ${text}`), {
+    table,
+  });
+  async function pay(message: Message) {
+    await send("log", `sent ${message.text}`);
+    return commit(message);
+  }
   const stubs = [await startStubAws(), await startStubAws()];
   const responses = stubs.map((stub, index) =>
     createHandler(pay, { env: environmentOf(stub), onProblem() {} })(aLambdaEvent(`${index}`)),
