@@ -97,6 +97,7 @@ function defineNetwork(destinationPolicies: { destination: string; home: string 
   const broker = { queues: [queue], destinationPolicies };
   return {
     network: "model",
+    bestEffortFifoQueues: [queue],
     brokers: {
       us: { region: us.location.region, ...broker },
       eu: { region: eu.location.region, ...broker },
