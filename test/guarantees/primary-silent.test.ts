@@ -73,5 +73,5 @@ test("notifies the topic, and is omitted from a full stack", () => {
   for (let count = resources.length; count <= 500; count += 1)
     new CfnResource(full, `Filler${count}`, { type: "AWS::CloudFormation::WaitConditionHandle" });
   expect(resolveTemplate(full).resources).toHaveLength(500);
-  expect(listAnnotations(full, "info").join()).toContain("no PrimarySilent alarm: us");
+  expect(listAnnotations(full, "warning").join()).toContain("no PrimarySilent alarm: us");
 });

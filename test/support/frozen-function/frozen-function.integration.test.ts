@@ -18,8 +18,11 @@ test("a handler's calls take exactly their latency", async () => {
   expect(await instance.invoke(createQueueEvent("jobs", [{ body: "a" }]))).toMatchObject({
     value: { batchItemFailures: [] },
     log: "a\n",
-    calls: [{ action: "GetItem", region: "us-east-1" }],
-    durationMs: 700,
+    calls: [
+      { action: "GetItem", region: "us-east-1" },
+      { action: "GetQueueAttributes", region: "us-east-1" },
+    ],
+    durationMs: 1_400,
   });
 });
 
