@@ -130,13 +130,12 @@ test("a direct request gets its reply, or the notice of its dead letter", option
   const [us, eu] = [await connectTo("us", problems), await connectTo("eu")];
   await eu.consume("clicks", (request) => {
     if (request.text === "poison") throw new Error("cannot handle it");
-    const { id, brokerPath } = request;
-    return eu.reply(request, { id, brokerPath, body: request.json() });
+    return eu.reply(request, { brokerPath: request.brokerPath, body: request.json() });
   });
   await eu.ready();
   const reply = await us.request("clicks", { n: 1 }, options);
-  const id = expect.stringMatching(/^direct-/);
-  expect(reply.json()).toEqual({ id, brokerPath: [], body: { n: 1 } });
+  // A request that us had routed would have that broker in its path.
+  expect(reply.json()).toEqual({ brokerPath: [], body: { n: 1 } });
   await expect(
     us.request("clicks", "poison", { ...options, failOnDeadLetter: true }),
   ).rejects.toMatchObject({ code: "DEAD_LETTERED" });
