@@ -38,8 +38,7 @@ export async function checkJournals(
  * minutes after each deployment, and after it has returned from a downtime.
  *
  * Maintenance sets `updatedAt` when nothing is left to fold, so an idle standby is never behind.
- * Under heavy traffic or beside a job, only the rounds show progress: in `foldedUpTo`, or in
- * `lastCopyAt` of a summary that 0.11 or earlier stored.
+ * Under heavy traffic or beside a job, only the rounds show progress, in `foldedUpTo`.
  */
 export function measureJournalBehindMs(
   summary: JournalSummary | undefined,
@@ -47,8 +46,8 @@ export function measureJournalBehindMs(
   returnedAt: number,
   now: number,
 ): number | undefined {
-  const { updatedAt = deployedAt, foldedUpTo, lastCopyAt = 0 } = summary ?? {};
-  const currentAt = Math.max(updatedAt, foldedUpTo ?? lastCopyAt);
+  const { updatedAt = deployedAt, foldedUpTo = 0 } = summary ?? {};
+  const currentAt = Math.max(updatedAt, foldedUpTo);
   const dueAt = Math.max(currentAt, deployedAt, returnedAt) + maxFoldDelayMs;
   return now < dueAt ? undefined : now - currentAt;
 }

@@ -231,7 +231,7 @@ describe("decodeEvent", () => {
   });
 });
 
-test("a saturated drain's event travels as a backlog check, which older versions can read", () => {
+test("a saturated drain's event travels as a backlog check", () => {
   const queue = { to: "queue", destination: { kind: "queue", name: "orders" } };
   const event = { event: "drain-saturated", queue, drainId: "1.1", rate: 250 } as ControlEvent;
   const wire = toWireEvent(event);

@@ -7,7 +7,7 @@ const ago = (minutes: number): number => now - minutes * minuteMs;
 
 interface Row {
   readonly name: string;
-  readonly summary?: { updatedAt: number; foldedUpTo?: number; lastCopyAt?: number };
+  readonly summary?: { updatedAt: number; foldedUpTo?: number };
   readonly deployedAt?: number;
   readonly returnedAt?: number;
   readonly behindMinutes?: number;
@@ -19,9 +19,6 @@ test.for<Row>([
   { name: "five minutes", summary: { updatedAt: ago(5) }, behindMinutes: 5 },
   { name: "rounds that keep up", summary: { updatedAt: ago(60), foldedUpTo: ago(3) } },
   { name: "slow rounds", summary: { updatedAt: ago(60), foldedUpTo: ago(8) }, behindMinutes: 8 },
-  { name: "0.11 keeping up", summary: { updatedAt: ago(60), lastCopyAt: ago(3) } },
-  { name: "a slow 0.11", summary: { updatedAt: ago(60), lastCopyAt: ago(8) }, behindMinutes: 8 },
-  { name: "a rollback to 0.11", summary: { updatedAt: ago(1), foldedUpTo: ago(60) } },
   { name: "a new standby", deployedAt: ago(4) },
   { name: "a standby that never ran", deployedAt: ago(6), behindMinutes: 6 },
   {
