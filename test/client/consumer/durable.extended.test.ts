@@ -224,7 +224,7 @@ describe("a shared subscription", () => {
       await us.ready({ timeout: longWait.timeout });
       const id = await us.publish(destination, "m");
       const list = () => admin.listDeadLetters({ broker: "us", destination });
-      await eventually(list).toMatchObject([{ originalId: id }]);
+      await eventually(list).toMatchObject([{ id }]);
       await eventually(async () =>
         (await admin.whyMessage({ destination, id })).brokers.flatMap(({ findings }) => findings),
       ).toMatchObject([{ code: "dead-lettered" }]);
