@@ -15,7 +15,7 @@ import { parseJsonAttribute } from "./text.ts";
 export const headerVersions = { original: 1, withoutDeadLetterId: 2, withDeadLetterId: 3 } as const;
 
 /** The highest known version. A header with a higher `min` is refused. */
-export const wireVersion = 4;
+const wireVersion = 4;
 
 /** The fields that producers may set. They need no signature. */
 const jmsFields = /* @__PURE__ */ onFirstUse(() => ({
