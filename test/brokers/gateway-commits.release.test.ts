@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { startNetwork } from "../../local/network.ts";
+import { activeMqPolicy } from "./support/activemq-policy.ts";
 import {
   type ScenarioRunner,
   startActiveMq,
@@ -19,7 +20,10 @@ beforeAll(async () => {
     destinationPolicies: [{ destination: "queue://unaudited", enableAudit: false }],
   };
   const [network, activeMq, runner] = await Promise.all([
-    startNetwork({ network: "shop", brokers: { us } }, { onceTable: "commits" }),
+    startNetwork(
+      { network: "shop", defaults: { policy: activeMqPolicy }, brokers: { us } },
+      { onceTable: "commits" },
+    ),
     startActiveMq(),
     startScenarioRunner(6),
   ]);
