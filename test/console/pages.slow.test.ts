@@ -3,9 +3,10 @@ import { expect, test, vi } from "vitest";
 import type { AdminClient } from "../../admin/api.ts";
 import { createAdmin } from "../../admin/connect.ts";
 import type { BrokerTraffic } from "../../admin/types/traffic.ts";
+import { sha256 } from "../../aws/crypto/keys.ts";
 import { ActivityLog } from "../../cli/console/activity-log.ts";
+import { applyConnection } from "../../core/broker/control/clients/connections.ts";
 import {
-  connectionRows,
   destinationRows,
   failoverRows,
   journalRows,
@@ -13,8 +14,8 @@ import {
 } from "../../core/broker/state/rows.ts";
 import { listOutgoingConnectors } from "../../core/config/outgoing-connectors.ts";
 import { connectionId } from "../../core/ids.ts";
-import { evaluateConnectionEvent } from "../../core/presence/connection.ts";
 import { createFakeBroker, region, toNetwork } from "../admin/fake-broker.ts";
+import { withApprovals } from "../support/control-harness.ts";
 import { longWait } from "../support/eventually.ts";
 import { aDelivery, aRequest } from "./activities.ts";
 import { confirmAction, getCard, openPage, saveScreenshot } from "./browser.ts";
@@ -150,10 +151,12 @@ test("shows a stalled consumer and a gateway's clients as text", async () => {
   for (const [host, report] of Object.entries(reports)) {
     const consumers = [{ id: "c1", destination: "queue://orders", priority: 0 }];
     const state = { connection: connectionId(host), counter: 1, consumers, closed: false };
-    const event = { ...state, ...report, client: { host: `${host}-1` } };
-    const decision = evaluateConnectionEvent(undefined, event, Date.now(), Date.now());
-    if (decision.verdict === "accept")
-      await connectionRows(us.stateStore).write(host, decision.record, undefined);
+    const reported = { ...state, ...report, client: { host: `${host}-1` } };
+    const { stateStore, config } = us;
+    const now = Date.now();
+    const event = await withApprovals(stateStore, { event: "connection", state: reported }, now);
+    const ports = { stateStore, identity: { self: config.broker, hash: sha256 } } as never;
+    if (event.event === "connection") await applyConnection(ports, config, event.state, now, now);
   }
   const page = await openPage(await serve(createAdmin(toNetwork([us]))));
   await getCard(page, "Problems").getByText("2 consumers are stalled").waitFor();
