@@ -46,6 +46,8 @@ async function start(network: SteppedNetwork): Promise<SentIds> {
       await network.runDuring(client.send("orders", body, options));
     }
   });
+  // A snapshot keeps no sender, so control would refuse the gateway's last report once restored.
+  await network.runUntilIdle();
   return {};
 }
 
