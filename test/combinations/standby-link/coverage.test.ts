@@ -140,8 +140,8 @@ test("without the key, names an unprotected queue of CDK code and a hidden polic
     links: ["us <-> eu"],
   });
   const notCovered = expect.arrayContaining(["queue://refunds: no standby at us."]);
-  const notices = listAnnotations(app, "info").filter((text) => text.includes("policy-keys"));
-  expect(notices).toEqual([expect.stringContaining("loses its redeliveryPolicy")]);
+  const warnings = listAnnotations(app, "warning").filter((text) => text.includes("policy-keys"));
+  expect(warnings).toEqual([expect.stringContaining("loses its redeliveryPolicy")]);
 
   const { checks, checklist = [] } = await doctor();
   expect(checks.find(({ kind }) => kind === "standby")).toMatchObject({

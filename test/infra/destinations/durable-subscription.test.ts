@@ -62,11 +62,10 @@ test("grantConsume covers only that subscription's queue", () => {
   expect(take(`${queue}-2`)).toBe("not allowed");
 });
 
-test("synthesis suggests the intended topic of a subscription, without a warning", () => {
+test("synthesis warns of a subscription's mistyped topic", () => {
   const consumers = [{ ...consumer, destination: "topic://price" }];
   const broker = { region: "eu-west-1", account: euAccount, topics: ["prices"], consumers };
   const { node } = buildTestStack({ ...pair, brokers: { ...pair.brokers, eu: broker } }, "eu");
   const advice = expect.stringContaining('did you mean "prices"?');
-  expect(listAnnotations(node.root, "info")).toContainEqual(advice);
-  expect(listAnnotations(node.root, "warning")).not.toContainEqual(advice);
+  expect(listAnnotations(node.root, "warning")).toContainEqual(advice);
 });
