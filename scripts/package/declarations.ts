@@ -33,7 +33,7 @@ function exportAllTypes(declarations: string): string {
 }
 
 /** Returns the declarations of `roots` and of all that they import, by path without an extension. */
-export async function readReachable(
+async function readReachable(
   folder: string,
   roots: readonly string[],
 ): Promise<Record<string, string>> {
