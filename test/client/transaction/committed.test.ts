@@ -82,6 +82,21 @@ test.for(["AccessDenied", "QueueDoesNotExist", "InvalidParameterValue"])(
   },
 );
 
+test.for(["ExpiredToken", "InvalidClientTokenId", "InvalidSignatureException", "RequestTimeout"])(
+  "redelivers the input after %s, which is no fault of its output",
+  async (name) => {
+    const { broker, connection, handler } = setUp();
+    failSends(broker, sdkError(name));
+    broker.enqueue(["1"]);
+    await connection.consume("payments", handler);
+    await advance(1_000);
+    broker.beforeCall = () => {};
+    await advance(110_000);
+    expect(broker.queue.size).toBe(0);
+    expect(new Set(broker.sentBodies)).toEqual(new Set(["invoice"]));
+  },
+);
+
 test("redelivers the input while another output can still be sent", async () => {
   const { broker, connection, options } = setUp();
   vi.spyOn(connection, "send")
