@@ -19,7 +19,7 @@ export function attachToVpc(handler: BrokerFunction, vpc: VpcConfig): void {
   (handler.function.node.defaultChild as CfnFunction).vpcConfig = vpc;
   handler.allow({ actions: networkActions, resources: ["*"] });
   // Only calls from the function's own code carry this key, so Lambda itself is not denied.
-  handler.role.addToPolicy(
+  handler.role.addToPrincipalPolicy(
     new PolicyStatement({
       effect: Effect.DENY,
       actions: networkActions,

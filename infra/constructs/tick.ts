@@ -23,7 +23,7 @@ export class Tick extends Construct {
       conditions: { StringEquals: { "aws:SourceAccount": Stack.of(this).account } },
     });
     const role = new Role(this, "Role", { assumedBy: scheduler });
-    role.addToPolicy(
+    role.addToPrincipalPolicy(
       new PolicyStatement({ actions: ["lambda:InvokeFunction"], resources: [control.functionArn] }),
     );
     this.schedule = new CfnSchedule(this, "Schedule", {
