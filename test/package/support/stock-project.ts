@@ -3,6 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished } from "vitest";
+import manifest from "../../../package.json" with { type: "json" };
 import { readCodeBlocks } from "../../support/code-blocks.ts";
 import { synth } from "./fixtures.ts";
 import { Project } from "./project.ts";
@@ -23,6 +24,9 @@ export async function runCdkInit(parent: string, release: Release): Promise<Proj
   const project = new Project(join(parent, "app"));
   const cdk = release.source.path("node_modules/.bin/cdk");
   await project.run([cdk, "init", "--language", "typescript", "--generate-only", "--no-notices"]);
+  // The project pins this CLI, which cannot read the assemblies of every later library.
+  const library = `dependencies.aws-cdk-lib=${manifest.devDependencies["aws-cdk-lib"]}`;
+  await project.run(["npm", "pkg", "set", library]);
   return project;
 }
 
