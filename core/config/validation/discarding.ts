@@ -22,8 +22,8 @@ export function validateDiscarding(input: NetworkInput, policies: PolicyEntries)
         "discards failed messages, so the file must say when. Beside it, write " +
           '"redeliveryPolicy": { "maximumRedeliveries": 5, "useExponentialBackOff": true } to ' +
           "delete a message after six deliveries, or " +
-          '"redeliveryPolicy": { "maximumRedeliveries": -1, "initialRedeliveryDelay": 30000 } ' +
-          "never to give up",
+          '"redeliveryPolicy": { "maximumRedeliveries": -1, "initialRedeliveryDelay": 30000, ' +
+          '"useExponentialBackOff": false } never to give up',
       );
     });
 }
