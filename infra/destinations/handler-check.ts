@@ -17,12 +17,12 @@ interface Bundle {
   readonly isComplete: boolean;
 }
 
-/** Prints a notice if the function's bundle has no handler that counts. Changes no resource. */
+/** Warns if the function's bundle has no handler that counts. Changes no resource. */
 export function reportMissingHandler(consumer: IFunction, label: string): void {
   const fn = getFunction(consumer);
   const { text, isComplete } = readBundle(fn);
   if (!isComplete || text.includes(handlerMarker) || externalImport.test(text)) return;
-  Annotations.of(fn).addInfoV2(
+  Annotations.of(fn).addWarningV2(
     "spanmq:no-handler",
     `${label}: ${fn.node.path} has countsFailures, but its bundle has no SpanMQ handler that ` +
       "counts, so a failing message is retried for days. Use createHandler, createBatchHandler or " +

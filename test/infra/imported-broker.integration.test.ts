@@ -52,12 +52,13 @@ describe("beside the broker's own stack", () => {
     queueProducer: (us, fn) => us.queue("jobs.fifo").addProducer(fn),
     queueClient: (us, fn) => us.queue("orders.new").grantConsume(fn),
     queueRequester: (us, fn) => us.queue("orders.new").grantRequest(fn),
-    queueConsumer: (us, fn) => us.queue("orders.new").addConsumer(fn, { maxConcurrency: 2 }),
+    queueConsumer: (us, fn) =>
+      us.queue("orders.new").addConsumer(fn, { maxConcurrency: 2, countsFailures: false }),
     existingConsumer: (us, fn) => us.queue("legacy").addConsumer(fn),
     topicProducer: (us, fn) => us.topic("prices").addProducer(fn),
     topicConsumer: (us, fn) => us.topic("prices").addConsumer(fn),
     subscriptionReader: (us, fn) => subscription(us).grantConsume(fn),
-    subscriptionConsumer: (us, fn) => subscription(us).addConsumer(fn),
+    subscriptionConsumer: (us, fn) => subscription(us).addConsumer(fn, { countsFailures: false }),
   };
   const app = anApp();
   const owner = new BrokerStack(app, "Us", { network, broker: "us" });

@@ -83,7 +83,7 @@ test("warns if another consumer gives the queue a redrive policy", () => {
   const { app, us, stack, imported } = createStacks();
   const container = aContainer(stack);
   us.queue("jobs").addWorker(container);
-  us.queue("jobs").addConsumer(aFunction(stack));
+  us.queue("jobs").addConsumer(aFunction(stack), { countsFailures: false });
   imported.queue("mixed").addWorker(container);
   app.synth();
   expect(listAnnotations(app, "warning")).toEqual([

@@ -49,7 +49,7 @@ function listMappings(stack: Stack) {
 
 function listDisabledWarnings(stack: Stack) {
   return Annotations.fromStack(stack)
-    .findInfo("*", Match.stringLikeRegexp("is disabled"))
+    .findWarning("*", Match.stringLikeRegexp("is disabled"))
     .map(({ entry }) => String(entry.data).split(": ")[0])
     .sort();
 }

@@ -38,8 +38,8 @@ function addFunctions(stack: Stack) {
   };
 }
 
-function listNotices(stack: Stack, level: "findInfo" | "findWarning", pattern: string): string[] {
-  const found = Annotations.fromStack(stack)[level]("*", Match.stringLikeRegexp(pattern));
+function listWarnings(stack: Stack, pattern: string): string[] {
+  const found = Annotations.fromStack(stack).findWarning("*", Match.stringLikeRegexp(pattern));
   return found.map(({ entry }) => String(entry.data));
 }
 
@@ -61,7 +61,7 @@ describe("a broker's own stack", () => {
   const template = resolveTemplate(stack);
   const queues = template.ofType("AWS::SQS::Queue").map(({ properties }) => properties);
   const config = JSON.parse(template.ofType("Custom::SpanMQBroker")[0]?.properties.slice);
-  const infos = listNotices(stack, "findInfo", "SQS counts");
+  const warnings = listWarnings(stack, "SQS counts");
 
   test.each([
     ["ours", 1000, undefined],
@@ -78,15 +78,15 @@ describe("a broker's own stack", () => {
     ["mixed1", 6, "with and without countsFailures"],
     ["mixed2", 6, "with and without countsFailures"],
     ["own", 9, "own deadLetterQueue"],
-  ])("queue %s allows %i receives, with the notice %s", (name, limit, notice) => {
+  ])("queue %s allows %i receives, with the warning %s", (name, limit, warning) => {
     const find = (prefix: string) => queues.find((each) => each.QueueName?.endsWith(prefix + name));
     expect(find("-us-q-").RedrivePolicy.maxReceiveCount).toBe(limit);
     expect(find("-exhausted-q-") !== undefined).toBe(limit === 6);
     expect(middlewareCountsFailures(config, { destination: `queue://${name}` })).toBe(
       limit === 1000,
     );
-    const own = infos.filter((text) => new RegExp(`^queue( |://)${name}\\b`).test(text));
-    expect(own.join()).toMatch(notice ?? /^$/);
+    const own = warnings.filter((text) => new RegExp(`^queue( |://)${name}\\b`).test(text));
+    expect(own.join()).toMatch(warning ?? /^$/);
   });
 
   test("each durable subscription of a topic follows its own entry", () => {
@@ -94,7 +94,7 @@ describe("a broker's own stack", () => {
       .filter(({ QueueName }) => QueueName?.includes("-us-s-durable"))
       .map(({ RedrivePolicy }) => RedrivePolicy.maxReceiveCount);
     expect(limits).toEqual([1000, 6]);
-    expect(infos.filter((text) => text.startsWith("subscription"))).toEqual([
+    expect(warnings.filter((text) => text.startsWith("subscription"))).toEqual([
       expect.stringContaining("app:listed"),
     ]);
   });
@@ -107,10 +107,6 @@ describe("a broker's own stack", () => {
       resources.find(([id]) => pattern.test(id))?.[1].DependsOn.join();
     expect(dependenciesOf(/qplainQueue[0-9A-F]{8}$/)).toContain("qplainQueueExhaustedBatches");
     expect(dependenciesOf(/^PlainBatches.*qplain/)).toMatch(/\bDeployment[0-9A-F]{8}\b/);
-  });
-
-  test("no notice fails cdk synth --strict", () => {
-    expect(listNotices(stack, "findWarning", "count|batch|dead-letter")).toEqual([]);
   });
 
   test.each([
@@ -159,10 +155,8 @@ test("on an imported broker, the owner's entry decides, and an unlisted queue ne
   broker.durableSubscription("app:on").addConsumer(plain);
   broker.queue("unlisted").addConsumer(plain);
   broker.queue("accepted").addConsumer(plain, { countsFailures: true });
-  expect(listNotices(stack, "findInfo", "SQS counts")).toEqual([
-    expect.stringMatching(/^queue listed/),
-  ]);
-  expect(listNotices(stack, "findWarning", "never dead-lettered")).toEqual([
+  expect(listWarnings(stack, "SQS counts")).toEqual([expect.stringMatching(/^queue listed/)]);
+  expect(listWarnings(stack, "never dead-lettered")).toEqual([
     expect.stringContaining("queue://unlisted"),
   ]);
 });
@@ -174,7 +168,7 @@ test("on an imported broker, warns of a counting function whose queue has no ret
   const network = readNetwork({ network: "n", defaults, brokers });
   const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   broker.queue("bare").addConsumer(addFunctions(stack).ours);
-  expect(listNotices(stack, "findWarning", "never dead-lettered")).toHaveLength(1);
+  expect(listWarnings(stack, "never dead-lettered")).toHaveLength(1);
 });
 
 test("warns of a counting function's FIFO batches if a later consumer leaves the count to SQS", () => {
@@ -182,7 +176,7 @@ test("warns of a counting function's FIFO batches if a later consumer leaves the
   const { ours, plain } = addFunctions(stack);
   stack.queue("batches.fifo").addConsumer(ours, { batchSize: 10 });
   stack.queue("batches.fifo").addConsumer(plain, { batchSize: 1 });
-  expect(listNotices(stack, "findWarning", "batch size of 1")).toHaveLength(1);
+  expect(listWarnings(stack, "batch size of 1")).toHaveLength(1);
 });
 
 test("on an imported broker, warns of FIFO batches unless the network file says who counts", () => {
@@ -197,7 +191,7 @@ test("on an imported broker, warns of FIFO batches unless the network file says 
   const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   const { ours } = addFunctions(stack);
   for (const name of queues) broker.queue(name).addConsumer(ours, { batchSize: 10 });
-  expect(listNotices(stack, "findWarning", "batch size of 1")).toEqual([
+  expect(listWarnings(stack, "batch size of 1")).toEqual([
     expect.stringMatching(/^queue unlisted.fifo/),
   ]);
 });

@@ -50,15 +50,15 @@ function synthesise(props: object, options = {}, context = {}) {
   const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
   broker.queue("jobs").addConsumer(new SpanMqFunction(stack, "Bill", props), options);
   const pattern = Match.stringLikeRegexp("no SpanMQ handler");
-  const notices = Annotations.fromStack(stack).findInfo("*", pattern);
-  return { notices: notices.map(({ entry }) => entry.data), template: Template.fromStack(stack) };
+  const warnings = Annotations.fromStack(stack).findWarning("*", pattern);
+  return { warnings: warnings.map(({ entry }) => entry.data), template: Template.fromStack(stack) };
 }
 
 const plain = "exports.handler = async () => {};";
 
-test("prints a notice for the bundle of a plain handler", () => {
+test("warns of the bundle of a plain handler", () => {
   const entry = join(import.meta.dirname, "../spanmq-function.entry.ts");
-  expect(synthesise({ entry }).notices).toEqual([
+  expect(synthesise({ entry }).warnings).toEqual([
     expect.stringMatching(/^queue jobs: App\/Bill has countsFailures.*set countsFailures to false/),
   ]);
 });
@@ -69,8 +69,8 @@ test.for([
   ["workerMiddleware", 0],
   ["onceInLambda", 1],
   ["connect", 1],
-] as const)("a bundle that calls only %s gets %i notices", ([name, count]) => {
-  expect(synthesise(toCode({ "index.js": bundleCall(name) })).notices).toHaveLength(count);
+] as const)("a bundle that calls only %s gets %i warnings", ([name, count]) => {
+  expect(synthesise(toCode({ "index.js": bundleCall(name) })).warnings).toHaveLength(count);
 });
 
 test.for<[string, Record<string, string>, object?, object?]>([
@@ -80,19 +80,19 @@ test.for<[string, Record<string, string>, object?, object?]>([
   ["has node_modules", { "index.js": plain, "node_modules/a/index.js": plain }],
   ["leaves the count to SQS", { "index.js": plain }, { countsFailures: false }],
   ["is not bundled by this command", { "index.js": plain }, {}, { "aws:cdk:bundling-stacks": [] }],
-])("prints no notice for a function that %s", ([, files, options, context]) => {
-  expect(synthesise(toCode(files), options, context).notices).toEqual([]);
+])("does not warn of a function that %s", ([, files, options, context]) => {
+  expect(synthesise(toCode(files), options, context).warnings).toEqual([]);
 });
 
-test("the notice does not change the template", () => {
+test("the warning does not change the template", () => {
   const results = [plain, 'require("spanmq")'].map((code) =>
     synthesise(toCode({ "index.js": code })),
   );
-  expect(results.map(({ notices }) => notices.length)).toEqual([1, 0]);
-  const [noticed, silent] = results.map(({ template }) =>
+  expect(results.map(({ warnings }) => warnings.length)).toEqual([1, 0]);
+  const [warningd, silent] = results.map(({ template }) =>
     JSON.stringify(template.toJSON()).replace(/\w+\.zip/, ""),
   );
-  expect(noticed).toBe(silent);
+  expect(warningd).toBe(silent);
 });
 
 describe("the CDK's own event source", () => {
