@@ -19,7 +19,7 @@ import { memoryMb } from "./applications.ts";
 import { addresses } from "./network.ts";
 
 type SqsHandler = (event: SQSEvent) => Promise<unknown>;
-type Consumer = "its own event source" | "a relay with sourceQueue" | "a relay without sourceQueue";
+type Consumer = "its own event source" | "a relay";
 
 const queue = "orders.fifo";
 const messageCount = 300;
@@ -41,11 +41,7 @@ const configuration: NetworkInput = {
 export async function measureGroupRates(log: (line: string) => void): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const callMs of [10, 1_000])
-    for (const consumer of [
-      "its own event source",
-      "a relay with sourceQueue",
-      "a relay without sourceQueue",
-    ] as const) {
+    for (const consumer of ["its own event source", "a relay"] as const) {
       const what = `one FIFO group, with calls of ${callMs} ms and ${consumer}`;
       log(`modelling ${what}`);
       figures.push({ what, value: await measureRate(consumer, callMs), unit: "messages/s" });
@@ -83,7 +79,7 @@ async function measureRate(consumer: Consumer, callMs: number): Promise<number> 
     await captureOutput(configuration, () =>
       runOnModelNetwork(
         ({ cloud }) => {
-          startRelay(cloud, target, consumer === "a relay with sourceQueue");
+          startRelay(cloud, target);
           return drain(cloud, us.entryQueue(queue));
         },
         { configuration },
@@ -98,8 +94,7 @@ async function measureRate(consumer: Consumer, callMs: number): Promise<number> 
   return (1_000 * (messageCount - 1 - start)) / elapsedMs;
 }
 
-/** Starts a relay with the batch size that `addConsumer` gives it by default. */
-function startRelay(cloud: ModelCloud, target: SqsHandler, hasSourceQueue: boolean): void {
+function startRelay(cloud: ModelCloud, target: SqsHandler): void {
   const env = {
     ...toFunctionEnvironment(environmentFor(endpoints, region)),
     SPANMQ_NETWORK: "model",
@@ -107,9 +102,9 @@ function startRelay(cloud: ModelCloud, target: SqsHandler, hasSourceQueue: boole
     SPANMQ_REGION: region,
     [relayVariables.targetArn]: addFunction(cloud, "target", timeoutSeconds, () => target),
     [relayVariables.timeoutSeconds]: String(timeoutSeconds),
-    ...(hasSourceQueue && { [relayVariables.sourceArn]: us.queueArn(us.entryQueue(queue)) }),
+    [relayVariables.sourceArn]: us.queueArn(us.entryQueue(queue)),
   };
-  startEventSource(cloud, us.queue(queue), hasSourceQueue ? maxBatchEntries : 1, () =>
+  startEventSource(cloud, us.queue(queue), maxBatchEntries, () =>
     createRelayHandler(env, (problem) => void cloud.problems.push(problem)),
   );
 }

@@ -152,7 +152,8 @@ export class Attempt {
       if (this.mustRunAlone) await this.#write({ charged: 0 });
       return verdict;
     }
-    if ("error" in verdict) return this.#saveReceives(await this.#fail(verdict.error));
+    if ("error" in verdict)
+      return this.#saveReceives(await this.#fail(verdict.error, verdict.runningMs));
     await this.#postpone(verdict instanceof Unfinished);
     return this.#saveReceives(verdict);
   }
@@ -167,7 +168,11 @@ export class Attempt {
     if (this.#isRecorded && !this.#hasFailed) await this.#postpone();
   }
 
-  async #fail(cause: unknown): Promise<Outcome> {
+  /**
+   * @param runningMs How long the call may still run. The message stays hidden until then, even after
+   *   its last delivery, so that its FIFO group waits. `begin` then dead-letters it.
+   */
+  async #fail(cause: unknown, runningMs = 0): Promise<Outcome> {
     const delivery = this.#delivery;
     if (isStoreFailure(cause)) return this.#waitForStore(cause);
     if (isUnrecoverable(cause, delivery.message.id)) {
@@ -177,15 +182,17 @@ export class Attempt {
     }
     if (!this.#policy) {
       reportRedelivery(delivery, cause);
-      return "retry";
+      return runningMs > 0 ? { later: runningMs } : "retry";
     }
     this.#hasFailed = true;
     const totals = await this.#write({ charged: 1, unfinished: -this.#unfinished });
     // Browses and throttling raise the receive count, which must not lengthen the delay without end.
     const failures = totals ? countFailures(totals) : Math.min(this.deliveryCount, this.#limit - 1);
-    if (failures >= this.#limit) return deadLetterFailed(delivery, failures, cause);
+    const isLast = failures >= this.#limit;
+    if (isLast && runningMs === 0) return deadLetterFailed(delivery, failures, cause);
     reportRedelivery(delivery, cause);
-    return { later: getRedeliveryDelayMs(this.#policy, failures, Math.random()) };
+    const delayMs = isLast ? 0 : getRedeliveryDelayMs(this.#policy, failures, Math.random());
+    return { later: Math.max(delayMs, runningMs) };
   }
 
   async #waitForStore(cause: Error): Promise<Outcome> {

@@ -9,8 +9,9 @@ import { GetTopicAttributesCommand } from "@aws-sdk/client-sns";
 import { GetQueueUrlCommand } from "@aws-sdk/client-sqs";
 import { PutParameterCommand, type PutParameterRequest } from "@aws-sdk/client-ssm";
 import * as z from "zod";
+import { relayNameSuffix } from "../../core/config/relay.ts";
 import { findResourceType } from "../resources/families.ts";
-import { toFunctionArn } from "../resources/lambda.ts";
+import { getDefaultConcurrency, toFunctionArn } from "../resources/lambda.ts";
 import {
   buildArn,
   type CreatedResource,
@@ -141,15 +142,18 @@ async function addMapping(
   if (!context.functions.has(toFunctionArn(String(FunctionName), context.region)))
     throw new Unsupported(`its event source, ${waiting}`);
   const fn = functions.find(String(FunctionName), context.region);
-  if (!fn) return createStandard(mapping, context);
+  const properties = { ...mapping.properties };
+  const { MaximumConcurrency = getDefaultConcurrency(String(FunctionName)) } =
+    Object(ScalingConfig);
+  const isLimited = fn || String(FunctionName).endsWith(relayNameSuffix);
+  if (isLimited && MaximumConcurrency > maxInstances)
+    properties.ScalingConfig = { MaximumConcurrency: maxInstances };
+  if (!fn) return createStandard({ ...mapping, properties }, context);
   await context.clients.sqs.send(new GetQueueUrlCommand({ QueueName })).catch(() => {
     throw new Unsupported(`the event source ${QueueName}, which the app does not create`);
   });
   const reportsFailures = String(FunctionResponseTypes).includes("ReportBatchItemFailures");
   fn.triggers.set(String(EventSourceArn), { reportsFailures });
-  const properties = { ...mapping.properties };
-  if (Object(ScalingConfig).MaximumConcurrency > maxInstances)
-    properties.ScalingConfig = { MaximumConcurrency: maxInstances };
   return createStandard({ ...mapping, properties }, context);
 }
 

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { relayNameSuffix } from "../../core/config/relay.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { getFunctionAccessKey } from "../http/function-key.ts";
 import { TemplateFault } from "./fault.ts";
@@ -69,8 +70,9 @@ export const lambda: Family = {
         batchSize: properties.BatchSize,
         windowSeconds: properties.MaximumBatchingWindowInSeconds,
         reportsFailures: properties.FunctionResponseTypes.length > 0,
-        // Lambda scales much further, but two concurrent batches are enough to expose races.
-        concurrency: properties.ScalingConfig?.MaximumConcurrency ?? 2,
+        concurrency:
+          properties.ScalingConfig?.MaximumConcurrency ??
+          getDefaultConcurrency(properties.FunctionName),
       };
       sources.push(source);
       return { ref: logicalId, attributes: { Id: logicalId } };
@@ -140,6 +142,14 @@ function addFunction(
   };
   const create = async () => (await context.load(entry)).create(environment);
   context.functions.add({ arn: functionArn, name, timeoutSeconds: properties.Timeout, create });
+}
+
+/**
+ * Two concurrent batches are enough to expose races. A relay scales as far as on Lambda, because its
+ * instances can pile up in front of a busy target.
+ */
+export function getDefaultConcurrency(functionName: string): number {
+  return functionName.endsWith(relayNameSuffix) ? 1_000 : 2;
 }
 
 /** Rejects the settings that Lambda does not allow for a FIFO queue. */

@@ -26,6 +26,6 @@ for (const stack of stacks) {
   events.grantSendMessages(target);
   const orders = stack.queue("orders");
   const relay = new FunctionRelay(stack, "Relay", { target, sourceQueue: orders.entryIn(stack) });
-  orders.addConsumer(relay, { maxConcurrency: 2 });
+  orders.addConsumer(relay, { batchSize: 10, maxConcurrency: 2 });
 }
 new RegionFailover(getBrokerStack(stacks, "eu"), "FromUs", { network, from: "us", to: "eu" });

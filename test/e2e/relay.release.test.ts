@@ -59,7 +59,9 @@ async function deployShop(cloud: Cloud): Promise<void> {
     },
   });
   tries.grantSendMessages(bill);
-  stack.queue("orders").addConsumer(new FunctionRelay(stack, "BillRelay", { target: bill }));
+  const sourceQueue = new Queue(stack, "Old");
+  const relay = new FunctionRelay(stack, "BillRelay", { target: bill, sourceQueue });
+  stack.queue("orders").addConsumer(relay, { batchSize: 10 });
   await cloud.bootstrap([region]);
   await cloud.deployStack(app.synth().directory, "Us");
 }

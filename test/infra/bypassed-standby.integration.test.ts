@@ -70,7 +70,8 @@ describe("a function that reads an entry queue", () => {
     const { us, shop, addFunction, listWarnings } = createApp();
     const [orders, target] = [us.queue("orders"), addFunction()];
     target.addEventSource(new SqsEventSource(orders.entry, { enabled: false }));
-    orders.addConsumer(new FunctionRelay(shop, "Relay", { target }));
+    const relay = new FunctionRelay(shop, "Relay", { target, sourceQueue: orders.entryIn(shop) });
+    orders.addConsumer(relay, { batchSize: 10 });
     addFunction("Exempt").addEventSource(new SqsEventSource(us.queue("metrics").entry));
     expect(listWarnings()).toEqual([]);
   });

@@ -18,9 +18,8 @@ const stacks = [
     addRelay(stack, {
       orders: { maxBatchingWindow: Duration.seconds(1) },
       huge: { batchSize: 2_000, maxBatchingWindow: Duration.seconds(5) },
-      "steps.fifo": { batchSize: 10 },
-      // The virtual account would otherwise run only two batches at once.
-      bulk: { maxConcurrency: 1_000 },
+      "steps.fifo": { batchSize: 1 },
+      bulk: {},
     });
   }),
 ];
@@ -143,7 +142,7 @@ describe("a lost answer", () => {
   );
 
   test.for([
-    ["steps.fifo", 15 * minuteMs, 17 * minuteMs],
+    ["steps.fifo", 30 * minuteMs, 32 * minuteMs],
     ["orders", minuteMs, 2 * minuteMs],
   ] as const)(
     "from a target that outlasts its known timeout delays %s",
@@ -162,6 +161,21 @@ describe("a lost answer", () => {
       expect(Number(calls[0]?.at) - sentAt).toBeGreaterThan(min);
     },
   );
+
+  test("that keeps taking the relay's whole wait ends in a dead letter", async () => {
+    const { aws, send, takeDeadLetters } = await startRelays(stacks);
+    let callCount = 0;
+    aws.interfere((call) => {
+      if (!isTargetCall(call)) return undefined;
+      callCount += 1;
+      return "hangs";
+    });
+    await send("orders", "a");
+    await sleep(100 * minuteMs);
+    expect(await takeDeadLetters()).toMatchObject([{ text: "a" }]);
+    // The first four use no retry, because a deployment may have yet to update the relay.
+    expect(callCount).toBe(7);
+  });
 
   test("cannot follow from the relay's own timeout", async () => {
     const { aws, calls, target, send, listBodies } = await startRelays(stacks);

@@ -1,4 +1,4 @@
-// A FIFO queue behind a relay with `sourceQueue`, whose calls get several messages of a group.
+// A FIFO queue behind a relay, whose calls get several messages of a group.
 import type { SQSEvent } from "aws-lambda";
 import { describe, expect, test } from "vitest";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
@@ -6,7 +6,7 @@ import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { synthesiseBroker } from "../cdk-app.ts";
 import { getAddresses } from "../network.ts";
 import {
-  addSourcedRelay,
+  addRelay,
   findRelayArn,
   isTargetCall,
   minuteMs,
@@ -20,10 +20,14 @@ const name = "steps.fifo";
 function synthesise(maximumRedeliveries: number) {
   const queues = [{ name, entry: true }];
   const destinationPolicies = [
-    { destination: name, home: "us", redeliveryPolicy: { maximumRedeliveries } },
+    {
+      destination: name,
+      home: "us",
+      redeliveryPolicy: { maximumRedeliveries, redeliveryDelay: 1_000 },
+    },
   ];
   return [
-    synthesiseBroker({ queues, destinationPolicies }, (stack) => addSourcedRelay(stack, name)),
+    synthesiseBroker({ queues, destinationPolicies }, (stack) => addRelay(stack, { [name]: {} })),
   ];
 }
 const threeTries = synthesise(2);

@@ -2,14 +2,14 @@
 import { Duration } from "aws-cdk-lib";
 import { type CfnFunction, Function as LambdaFunction } from "aws-cdk-lib/aws-lambda";
 import { describe, expect, test } from "vitest";
-import { FunctionRelay } from "../../../infra/index.ts";
 import { captureMetrics } from "../../guarantees/health/account.ts";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { addFunction, synthesiseBroker } from "../cdk-app.ts";
-import { getAddresses } from "../network.ts";
+import { getAddresses, regions } from "../network.ts";
 import {
   addRelay,
+  addRelays,
   findRelayArn,
   isTargetCall,
   minuteMs,
@@ -24,27 +24,32 @@ const orders = getAddresses("us").queue("orders");
 const own = [
   synthesiseBroker(broker, (stack) => addRelay(stack, { orders: { maxConcurrency: 2 } })),
 ];
-const imported = [
-  synthesiseBroker(broker, (stack) => {
-    (addFunction(stack, "bill").node.defaultChild as CfnFunction).timeout = 600;
-    const target = LambdaFunction.fromFunctionArn(stack, "Imported", targetArn);
-    const relay = new FunctionRelay(stack, "Relay", {
-      target,
-      targetTimeout: Duration.seconds(30),
-    });
-    stack.queue("orders").addConsumer(relay, { maxConcurrency: 2 });
-    stack.queue("steps.fifo").addConsumer(relay, { batchSize: 10 });
-  }),
-];
+const imported = synthesiseImported({ orders: { maxConcurrency: 2 } });
+const importedFifo = synthesiseImported({ "steps.fifo": {} });
+
+function synthesiseImported(queues: Parameters<typeof addRelays>[2]) {
+  const redeliveryPolicy = { maximumRedeliveries: 1 };
+  const policies = [...destinationPolicies, { destination: "orders" }].map((policy) => ({
+    ...policy,
+    redeliveryPolicy,
+  }));
+  return [
+    synthesiseBroker({ ...broker, destinationPolicies: policies }, (stack) => {
+      (addFunction(stack, "bill").node.defaultChild as CfnFunction).timeout = 1_500;
+      const target = LambdaFunction.fromFunctionArn(stack, "Imported", targetArn);
+      addRelays(stack, { target, targetTimeout: Duration.seconds(30) }, queues);
+    }),
+  ];
+}
 
 describe("an imported target whose timeout was raised", () => {
   test.for([
-    ["orders", 2],
-    ["steps.fifo", 4],
-  ] as const)("runs each long message of %s once", async ([name, count]) => {
-    const { aws, target, sendTo, listBodies } = await startRelays(imported);
+    ["orders", 2, imported],
+    ["steps.fifo", 4, importedFifo],
+  ] as const)("runs each long message of %s once", async ([name, count, stacks]) => {
+    const { aws, target, sendTo, listBodies } = await startRelays(stacks);
     target.respond = () => sleep(5 * minuteMs);
-    aws.throttledFunctions.add(findRelayArn(imported));
+    aws.throttledFunctions.add(findRelayArn(stacks));
     for (const body of numbered(count)) await sendTo(getAddresses("us").queue(name), body);
     aws.throttledFunctions.clear();
     await sleep(25 * minuteMs);
@@ -52,7 +57,7 @@ describe("an imported target whose timeout was raised", () => {
   });
 
   test("holds a FIFO group for Lambda's longest call after an early lost answer", async () => {
-    const { aws, calls, target, sendTo, listBodies } = await startRelays(imported);
+    const { aws, calls, target, sendTo, listBodies } = await startRelays(importedFifo);
     target.respond = () => sleep(calls.length === 1 ? 9 * minuteMs : 0);
     aws.interfere((call) => {
       if (!isTargetCall(call)) return undefined;
@@ -60,8 +65,11 @@ describe("an imported target whose timeout was raised", () => {
       void aws.invoke(targetArn, JSON.parse(call.input.Payload));
       return createAwsError("TimeoutError", "lost");
     });
-    for (const body of numbered(2)) await sendTo(getAddresses("us").queue("steps.fifo"), body);
-    await sleep(15 * minuteMs);
+    for (const body of numbered(2)) {
+      await sendTo(getAddresses("us").queue("steps.fifo"), body);
+      await sleep(1_000);
+    }
+    await sleep(30 * minuteMs);
     expect(listBodies()).toEqual(["0"]);
     await sleep(2 * minuteMs);
     expect(listBodies()).toEqual(["0", "0", "1"]);
@@ -75,12 +83,57 @@ describe("an imported target whose timeout was raised", () => {
       return "hangs";
     });
     await sendTo(orders, "a");
-    await sleep(870_000);
+    await sleep(30 * minuteMs);
     expect(calls).toEqual([]);
     await sleep(2 * minuteMs);
     expect(calls).toHaveLength(1);
   });
+
+  test.for([
+    ["orders", imported, ["a"], ["a", "a"]],
+    ["steps.fifo", importedFifo, ["a", "b"], ["ab", "a", "a", "b"]],
+  ] as const)(
+    "dead-letters a message of %s that outlasts the relay, and never overlaps its calls",
+    async ([name, stacks, bodies, expected]) => {
+      const { aws, admin, calls, target, sendTo, takeDeadLetters } = await startRelays(stacks);
+      target.respond = ({ Records }) => sleep(Records[0]?.body === "a" ? 20 * minuteMs : 0);
+      aws.throttledFunctions.add(findRelayArn(stacks));
+      for (const body of bodies) await sendTo(getAddresses("us").queue(name), body);
+      aws.throttledFunctions.clear();
+      await sleep(46 * minuteMs);
+      expect(JSON.stringify((await admin.status()).problems)).toContain(
+        "bill did not answer within the relay's 885 seconds",
+      );
+      await sleep(50 * minuteMs);
+      expect(calls.map(({ records }) => records.map(({ body }) => body).join(""))).toEqual(
+        expected,
+      );
+      const gaps = calls.slice(1).map(({ at }, index) => at - Number(calls[index]?.at));
+      expect(Math.min(...gaps)).toBeGreaterThan(30 * minuteMs);
+      expect(await takeDeadLetters()).toMatchObject([{ text: "a" }]);
+    },
+  );
 });
+
+test.for([
+  ["an imported target", synthesiseImported({ orders: { batchSize: 1 } }), 50],
+  [
+    "the app's own",
+    [synthesiseBroker(broker, (s) => addRelay(s, { orders: { batchSize: 1 } }))],
+    80,
+  ],
+] as const)(
+  "only an unknown reservation limits the relays of a backlog: %s",
+  async ([, stacks, expected]) => {
+    const { aws, calls, target, sendTo } = await startRelays(stacks);
+    target.respond = () => sleep(25_000);
+    aws.concurrencyLimits.set(regions.us, 0);
+    await Promise.all(numbered(80).map((body) => sendTo(orders, body)));
+    aws.concurrencyLimits.clear();
+    await sleep(20_000);
+    expect(calls).toHaveLength(expected);
+  },
+);
 
 describe("a reserved concurrency", () => {
   async function start(stacks: typeof own, limit: number, { canRead = true, running = 0 } = {}) {

@@ -1,6 +1,8 @@
-// Two brokers whose relays have a `sourceQueue`, or get one in a second deployment.
+// Two brokers whose relays have a `sourceQueue`, or get one in the upgrade from 0.12.
 import { Stack } from "aws-cdk-lib";
+import type { CfnFunction } from "aws-cdk-lib/aws-lambda";
 import { expect, test } from "vitest";
+import { relayVariables } from "../../../core/config/relay.ts";
 import { FunctionRelay } from "../../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../../infra/network/read-network.ts";
 import { buildNetwork } from "../../../infra/stack/build-network.ts";
@@ -13,7 +15,11 @@ import { getAddresses, regions } from "../network.ts";
 import type { Broker } from "../plan.ts";
 import { minuteMs, numbered, startRelays, targetArn } from "./world.ts";
 
-/** Returns the brokers' stacks, and then those of the functions. */
+/**
+ * Returns the brokers' stacks, and then those of the functions.
+ *
+ * @param hasSourceQueue If false, a relay has the settings that 0.12 deployed without that prop.
+ */
 function synthesise(name: string, hasSourceQueue: boolean) {
   const app = anApp();
   const input = {
@@ -29,12 +35,19 @@ function synthesise(name: string, hasSourceQueue: boolean) {
     const env = { account: accountId, region: broker.region };
     const stack = new Stack(app, `web-shop-${broker.broker}`, { env });
     const queue = broker.queue(name);
-    const source = hasSourceQueue && { sourceQueue: queue.entryIn(stack) };
     const relay = new FunctionRelay(stack, "Relay", {
       target: addFunction(stack, "bill"),
-      ...source,
+      sourceQueue: queue.entryIn(stack),
     });
-    queue.addConsumer(relay, { maxConcurrency: 4 });
+    const batchSize = !hasSourceQueue && name.endsWith(".fifo") ? 1 : 10;
+    queue.addConsumer(relay, {
+      batchSize,
+      maxConcurrency: 4,
+      ...(!hasSourceQueue && { count: 1 }),
+    });
+    if (hasSourceQueue) continue;
+    const resource = relay.lambda.node.defaultChild as CfnFunction;
+    resource.addPropertyDeletionOverride(`Environment.Variables.${relayVariables.sourceArn}`);
   }
   const stacks = app.synth().stacks.toSorted((a, b) => a.stackName.localeCompare(b.stackName));
   return stacks.map((each) => readStack(each.stackName, each.environment.region, each.template));
@@ -70,8 +83,8 @@ test("each record names its relay's sourceQueue, also after a recovery", async (
 });
 
 test.for([
-  ["stays in its region with sourceQueue", withSource.orders, [regions.us]],
-  ["can move without it", without.orders, [regions.us, regions.eu]],
+  ["stays in its region", withSource.orders, [regions.us]],
+  ["can move with a count of 1", without.orders, [regions.us, regions.eu]],
 ] as const)("a backlog of over 1,000 messages %s", async ([, stacks, expected]) => {
   const { target, calls, send, sendTo } = await startRelays(stacks);
   target.respond = () => sleep(20_000);

@@ -2,11 +2,17 @@
 
 import { randomUUID } from "node:crypto";
 import { SendMessageCommand, type SendMessageCommandInput } from "@aws-sdk/client-sqs";
+import { Queue } from "aws-cdk-lib/aws-sqs";
 import type { SQSEvent, SQSRecord } from "aws-lambda";
 import { expect, onTestFinished } from "vitest";
-import { FunctionRelay, type QueueConsumerOptions } from "../../../infra/index.ts";
+import {
+  FunctionRelay,
+  type FunctionRelayProps,
+  type QueueConsumerOptions,
+} from "../../../infra/index.ts";
 import type { BrokerStack } from "../../../infra/stack/broker-stack.ts";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
+import { buildArn } from "../../../local/resources/resource-type.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { type Call, unusedEndpoint } from "../../support/virtual-aws/sdk.ts";
@@ -20,24 +26,27 @@ import type { Broker } from "../plan.ts";
 export const minuteMs = 60_000;
 export const targetArn = toFunctionArn("bill", regions.us);
 
-/** Adds the function `bill`, which has a timeout of 30 seconds, behind one relay. */
+/** Adds the function `bill`, which has a timeout of 30 seconds, behind a relay for each queue. */
 export function addRelay(stack: BrokerStack, queues: Record<string, QueueConsumerOptions>) {
   const target = addFunction(stack, "bill");
-  const relay = new FunctionRelay(stack, "Relay", { target });
-  for (const [name, options] of Object.entries(queues))
-    stack.queue(name).addConsumer(relay, options);
+  addRelays(stack, { target }, queues);
   return target;
 }
 
-/** Puts `bill` behind a relay that acts as the event source of the queue's entry queue. */
-export function addSourcedRelay(
+export function addRelays(
   stack: BrokerStack,
-  name: string,
-  options: QueueConsumerOptions = {},
-) {
-  const queue = stack.queue(name);
-  const props = { target: addFunction(stack, "bill"), sourceQueue: queue.entryIn(stack) };
-  queue.addConsumer(new FunctionRelay(stack, "Relay", props), options);
+  props: Omit<FunctionRelayProps, "sourceQueue">,
+  queues: Record<string, QueueConsumerOptions>,
+): void {
+  for (const [name, options] of Object.entries(queues)) {
+    const sourceQueue = Queue.fromQueueArn(
+      stack,
+      `Old-${name}`,
+      buildArn("sqs", stack.region, name),
+    );
+    const relay = new FunctionRelay(stack, `Relay-${name}`, { ...props, sourceQueue });
+    stack.queue(name).addConsumer(relay, { batchSize: 10, ...options });
+  }
 }
 
 export function findRelayArn([stack]: readonly Stack[]): string {

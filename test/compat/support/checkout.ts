@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -27,6 +28,12 @@ export function importFrom<Path extends keyof KnownModules>(
   path: Path,
 ): Promise<KnownModules[Path]> {
   return import(pathToFileURL(join(checkout, path)).href);
+}
+
+/** Whether a checkout's relays require `sourceQueue`. Up to 0.12, an app could leave it out. */
+export function needsSourceQueue(checkout: string): boolean {
+  const source = readFileSync(join(checkout, "infra/application/function-relay.ts"), "utf8");
+  return source.includes("readonly sourceQueue: IQueue");
 }
 
 /** Loads the copy of the CDK that the checkout's constructs use. */

@@ -24,13 +24,14 @@ const us = new BrokerStack(app, "Us", { network, broker: "us" });
 const web = new Stack(app, "Web", { env: { region: "us-east-1" } });
 for (const [name, runtime] of [["node", Runtime.NODEJS_24_X], ["python", Runtime.PYTHON_3_13]]) {
   const fn = new Function(web, name, { runtime, handler: "index.handler", code: Code.fromAsset("asset") });
-  us.queue(name).addConsumer(new FunctionRelay(web, name + "Relay", { target: fn.addAlias("live") }));
+  const sourceQueue = Queue.fromQueueArn(web, name + "Old", "arn:aws:sqs:us-east-1:123456789012:" + name);
+  us.queue(name).addConsumer(new FunctionRelay(web, name + "Relay", { target: fn.addAlias("live"), sourceQueue }), { batchSize: 10 });
 }
 const steps = new Function(web, "steps", { runtime: Runtime.NODEJS_24_X, handler: "index.steps", code: Code.fromAsset("asset") });
 const old = new Queue(web, "Old", { queueName: "old.fifo" });
 steps.addEventSource(new SqsEventSource(old));
 const orders = us.queue("steps.fifo");
-orders.addConsumer(new FunctionRelay(web, "StepsRelay", { target: steps, sourceQueue: old }));
+orders.addConsumer(new FunctionRelay(web, "StepsRelay", { target: steps, sourceQueue: old }), { batchSize: 10 });
 ${setDelay}${delaySeconds};`;
 
 const handler = `

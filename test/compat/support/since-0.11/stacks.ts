@@ -1,10 +1,11 @@
 import type { App } from "aws-cdk-lib";
-import { importFrom, requireCdk } from "../checkout.ts";
+import type { FunctionRelayProps } from "../../../../infra/index.ts";
+import { importFrom, needsSourceQueue, requireCdk } from "../checkout.ts";
 import { keysSince010 } from "../since-0.10/keys.ts";
 
 /** Adds the relays of a queue and a FIFO queue, with and without alarms. */
 export async function addStacksSince011(checkout: string, app: App): Promise<void> {
-  const { Duration, aws_lambda: lambda } = requireCdk(checkout);
+  const { Duration, aws_lambda: lambda, aws_sqs: sqs } = requireCdk(checkout);
   const infra = await importFrom(checkout, "infra/index.ts");
   const stacks = infra.buildNetwork(
     app,
@@ -18,8 +19,16 @@ export async function addStacksSince011(checkout: string, app: App): Promise<voi
       code: lambda.Code.fromInline("def handler(event, context): pass"),
       timeout: Duration.seconds(20),
     });
-    const addRelay = (id: string) => new infra.FunctionRelay(stack, id, { target });
-    stack.queue("orders").addConsumer(addRelay("Relay"));
-    stack.queue("books.fifo").addConsumer(addRelay("OrderedRelay"));
+    for (const [id, name, batchSize] of [
+      ["Relay", "orders", 10],
+      ["OrderedRelay", "books.fifo", 1],
+    ] as const) {
+      const arn = stack.formatArn({ service: "sqs", resource: name });
+      const source = needsSourceQueue(checkout) && {
+        sourceQueue: sqs.Queue.fromQueueArn(stack, `${id}Source`, arn),
+      };
+      const relay = new infra.FunctionRelay(stack, id, { target, ...source } as FunctionRelayProps);
+      stack.queue(name).addConsumer(relay, { batchSize });
+    }
   }
 }

@@ -41,6 +41,7 @@ export async function addStacksSince012(checkout: string, app: App): Promise<voi
     });
     const orders = stack.queue("orders");
     const sourceQueue = orders.entryIn(stack);
-    orders.addConsumer(new infra.FunctionRelay(stack, "Relay", { target, sourceQueue }));
+    const relay = new infra.FunctionRelay(stack, "Relay", { target, sourceQueue });
+    orders.addConsumer(relay, { batchSize: 10 });
   }
 }

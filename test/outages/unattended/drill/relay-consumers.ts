@@ -34,9 +34,9 @@ const unreported = new Set<string>();
 export const fifoCalls = { batches: 0, failedBatches: 0, lostBatches: 0 };
 
 /** A function that takes SQS events and reports its failures, behind a `FunctionRelay`. */
-export const relayConsumers: Consumers = createRelayConsumers(false);
-/** The same with `sourceQueue`, so that a call gets several messages of a FIFO group. */
-export const batchingRelayConsumers: Consumers = createRelayConsumers(true);
+export const relayConsumers: Consumers = createRelayConsumers(1);
+/** The same, but a call gets several messages of a FIFO group. */
+export const batchingRelayConsumers: Consumers = createRelayConsumers(10);
 
 /** Runs a relay's call, and then fails it as a broken connection does. */
 export async function loseAnswer(aws: Account, call: Call): Promise<never> {
@@ -45,7 +45,7 @@ export async function loseAnswer(aws: Account, call: Call): Promise<never> {
   throw Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
 }
 
-function createRelayConsumers(hasSourceQueue: boolean): Consumers {
+function createRelayConsumers(fifoBatchSize: number): Consumers {
   return {
     declare(stack, queue) {
       const functionName = getTargetName(stack.broker, queue);
@@ -59,10 +59,10 @@ function createRelayConsumers(hasSourceQueue: boolean): Consumers {
       (target.node.defaultChild as CfnFunction).addMetadata("spanmq:entry", functionName);
       const { name } = toDestination(queue);
       const oldArn = buildArn("sqs", stack.region, name);
-      const source = hasSourceQueue && { sourceQueue: Queue.fromQueueArn(target, "Old", oldArn) };
-      const relay = new FunctionRelay(stack, `${functionName}-relay`, { target, ...source });
+      const sourceQueue = Queue.fromQueueArn(target, "Old", oldArn);
+      const relay = new FunctionRelay(stack, `${functionName}-relay`, { target, sourceQueue });
       (relay.lambda.node.defaultChild as CfnFunction).functionName = functionName + relayNameSuffix;
-      stack.queue(name).addConsumer(relay);
+      stack.queue(name).addConsumer(relay, { batchSize: isFifoName(name) ? fifoBatchSize : 10 });
     },
 
     createModules(broker, queue, handle) {

@@ -1,4 +1,4 @@
-// Fixed plans for the FIFO batches of a relay with `sourceQueue`.
+// Fixed plans for the FIFO batches of a relay.
 import { expect } from "vitest";
 import { testStories } from "./declare.ts";
 import type { PlanEvent } from "./plan.ts";
