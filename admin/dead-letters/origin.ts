@@ -23,7 +23,6 @@ import { findTopic } from "../messages/decode.ts";
 import type { ScannedRecord } from "../messages/scan.ts";
 import type { DeadLetterQueue } from "../types/status.ts";
 import { findEntryOrigin } from "./entry.ts";
-import type { Subscribers } from "./subscribers.ts";
 
 /** Starts the explanation of a message that SNS may have failed to deliver to a function. */
 export const undeliveredPrefix = "SNS could not deliver this message";
@@ -45,7 +44,6 @@ export function findOrigin(
   broker: AdminBroker,
   queue: DeadLetterQueue,
   record: ScannedRecord,
-  subscribers: Subscribers,
 ): Origin {
   const { own } = broker.addresses;
   const destination = findDestination(broker, queue, record);
@@ -59,9 +57,9 @@ export function findOrigin(
   if (queue.kind === "system") {
     if (isOversizedDeadLetter(record))
       return { destination, arn: undefined, explanation: oversizedExplanation };
-    const explanation = explainFunctionDelivery(broker, record, subscribers);
-    if (explanation) return { destination, arn: undefined, explanation };
-    return { destination, arn: findSystemSource(broker, record, destination) };
+    const arn = findSystemSource(broker, record, destination);
+    const explanation = explainFunctionDelivery(broker, record, arn);
+    return explanation ? { destination, arn: undefined, explanation } : { destination, arn };
   }
   return { destination, arn: destination && getIngressArn(broker, destination) };
 }
@@ -112,13 +110,13 @@ function findSourceDestination(
 
 /**
  * SNS dead-letters the same envelope for a function as for the feed. The feed does not invoke
- * functions, so returning the message there would lose it. Any external subscription may be a
- * function that the configuration does not declare.
+ * functions, so returning the message there would lose it. A function that has been deleted
+ * leaves no trace, so only the operator can tell.
  */
 function explainFunctionDelivery(
   broker: AdminBroker,
   record: ScannedRecord,
-  { externalTopics }: Subscribers,
+  feedArn: string | undefined,
 ): string | undefined {
   const publisher = readReason(record.attributes) ? undefined : findPublisher(broker, record);
   if (publisher?.owner !== broker.config.broker) return undefined;
@@ -126,12 +124,11 @@ function explainFunctionDelivery(
   const functions = broker.config.consumers.flatMap(({ destination, functionPath }) =>
     destination === topic && functionPath ? [functionPath] : [],
   );
-  if (functions.length === 0 && !externalTopics.has(topic)) return undefined;
-  const receiver = functions.join(" or ") || "a Lambda function";
+  const receiver = functions.join(" or ") || "a Lambda function, which may have been deleted";
   return (
     `${undeliveredPrefix}, probably to ${receiver}. Restore the ` +
     shell`function and its invoke permission. A redrive with --to ${topic} then publishes the ` +
-    "message to all subscribers."
+    shell`message to all subscribers. If SNS failed to reach the broker, use --to ${feedArn ?? "ARN"}`
   );
 }
 

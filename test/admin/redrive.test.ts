@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { listDeadLetters } from "../../admin/dead-letters/list.ts";
 import { redrive } from "../../admin/dead-letters/redrive.ts";
 import { toAttributes } from "../../aws/transport/codec.ts";
-import { discoveryRows } from "../../core/broker/state/rows.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { encodePack } from "../../core/message/formats/pack.ts";
 import { createFakeBroker, region, type SqsInput, toNetwork } from "./fake-broker.ts";
@@ -37,7 +36,6 @@ test.for<[string, Message]>([
   ["s-bridge-copy", withReason("bridge copy")],
   ["sys-ingress", withReason("queue://x")],
   ["sys-ingress.fifo", withReason("queue://x.fifo")],
-  ["sys-feed", inEnvelopeFrom("a")],
   ["in-b-", inEnvelopeFrom("b")],
   ["q-x", { ...withReason("control"), Attributes: movedFrom }],
 ])("returns a system dead letter to %s, and only then deletes it", async ([target, message]) => {
@@ -148,10 +146,17 @@ test("keeps what SNS could not deliver to a function until the operator names a 
   ]);
 });
 
-test("keeps what SNS could not deliver if the topic has an undeclared subscriber", async () => {
-  expect(await runRedrive([inEnvelopeFrom("a", "alerts")])).toMatchObject({
-    failed: [{ error: expect.stringContaining("--to topic://alerts") }],
+test("keeps what SNS could not deliver to a function that is gone, and names both targets", async () => {
+  const letter = inEnvelopeFrom("a");
+  const feedArn = `arn:aws:sqs:${region}:000000000000:spanmq-n-a-sys-feed`;
+  expect(await runRedrive([letter])).toMatchObject({
+    redriven: 0,
+    failed: [{ error: expect.stringMatching(`--to topic://news .*--to ${feedArn}$`) }],
     calls: ["release"],
+  });
+  expect(await runRedrive([letter], undefined, feedArn)).toMatchObject({
+    calls: ["send spanmq-n-a-sys-feed", "delete"],
+    sent: [{ MessageBody: letter.Body }],
   });
 });
 
@@ -227,9 +232,6 @@ async function runRedrive(
     return { Successful: Entries };
   }
   const broker = createFakeBroker(input, "a", respond);
-  const discoveries = discoveryRows(broker.stateStore);
-  await discoveries.write("topic://news", { found: 0, lookedAt: 1, since: 1 }, undefined);
-  await discoveries.write("topic://alerts", { found: 1, lookedAt: 1, since: 1 }, undefined);
   const removedEntryQueues = ["removed", "b.orders"].map((name) => ({
     destination: toDestinationKey({ kind: "queue", name }),
     removedAt: 1,
