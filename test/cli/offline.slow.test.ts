@@ -160,15 +160,6 @@ describe("check", () => {
     });
   });
 
-  test("warns of a redelivery policy that loses the back-off", async () => {
-    const defaults = { policy: { redeliveryPolicy: { maximumRedeliveries: 5 } } };
-    const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/^warning \(back-off\): /),
-    });
-  });
-
   test("warns of a file that is not UTF-8, and shows how it read it", async () => {
     // "Łódź" in Windows-1250.
     const consumers = [{ destination: "topic://a", selector: "city = '\xa3\xf3d\x9f'" }];

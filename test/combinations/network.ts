@@ -48,7 +48,7 @@ export function synthesiseNetwork(plan: Plan, extraQueues: string[] = []): reado
     defaults: {
       queues: [...(plan.isTopic ? [] : [declared]), "replies.us", "replies.eu", ...extraQueues],
       topics: plan.isTopic ? [declared] : [],
-      policy: { redeliveryPolicy: { maximumRedeliveries: 2 } },
+      policy: { redeliveryPolicy: { maximumRedeliveries: 2, redeliveryDelay: 1_000 } },
     },
     brokers: { us: describeBroker(plan, "us", "eu"), eu: describeBroker(plan, "eu", "us") },
     links: ["us <-> eu"],

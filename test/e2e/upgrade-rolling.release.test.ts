@@ -98,7 +98,7 @@ function configureNetwork(stage: "before" | "after"): ReleasedInput {
   const common = { queues: ["declared"], topics, subscriptionGrace: 0 };
   const limited = ["to.us", "counted", "relayed"].map((name) => ({
     destination: `queue://${name}`,
-    redeliveryPolicy: { maximumRedeliveries: 5 },
+    redeliveryPolicy: { maximumRedeliveries: 5, redeliveryDelay: 1_000 },
   }));
   return {
     network: "up",

@@ -28,7 +28,10 @@ const input = {
       ],
       destinationPolicies: [
         { destination: "queue://unlimited", redeliveryPolicy: permissivePolicy.redeliveryPolicy },
-        { destination: "queue://limited", redeliveryPolicy: { maximumRedeliveries: 999 } },
+        {
+          destination: "queue://limited",
+          redeliveryPolicy: { maximumRedeliveries: 999, redeliveryDelay: 1_000 },
+        },
         { destination: "queue://own", deadLetterStrategy: { individualDeadLetterStrategy: {} } },
       ],
     },

@@ -112,6 +112,21 @@ describe.for(Object.entries(places))("in %s", ([, resolve]) => {
     expect(resolve(keys)).toMatchObject({ ...safePolicy, ...expected });
   });
 
+  test.for<[object, boolean]>([
+    [{ maximumRedeliveries: 10 }, true],
+    [{}, true],
+    [{ maximumRedeliveries: 10, backOffMultiplier: 2, useCollisionAvoidance: true }, true],
+    [{ maximumRedeliveries: 10, useExponentialBackOff: false }, false],
+    [{ maximumRedeliveries: 10, initialRedeliveryDelay: 1_000 }, false],
+    [{ maximumRedeliveries: 10, redeliveryDelay: 0 }, false],
+    [{ maximumRedeliveries: 10, maximumRedeliveryDelay: 500 }, false],
+  ])("the redelivery policy %j backs off: %s", ([written, useExponentialBackOff]) => {
+    expect(resolve({ redeliveryPolicy: written }).redeliveryPolicy).toMatchObject({
+      ...written,
+      useExponentialBackOff,
+    });
+  });
+
   test.for(["sharedDeadLetterStrategy", "individualDeadLetterStrategy"])(
     "%s keeps NON_PERSISTENT messages unless it says otherwise",
     (name) => {

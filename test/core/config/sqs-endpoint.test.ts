@@ -93,7 +93,16 @@ test("allows the automatic mode, whose refusal points a plain poller to the side
   ]);
 });
 
-test("suggests no back-off for the queue, because its pollers choose their delays", () => {
-  expect(parse({})).not.toHaveProperty("network.backOffSuggestions");
-  expect(parse({ consumers: [] })).toHaveProperty("network.backOffSuggestions");
-});
+test.for([
+  [{}, false],
+  [{ consumers: [] }, true],
+] as const)(
+  "inherits the back-off only without pollers, which choose their delays: %j",
+  ([us, expected]) => {
+    const redeliveryPolicy = { maximumRedeliveries: 9 };
+    const parsed = parse({ ...policies({ ...timeout, redeliveryPolicy }), ...us });
+    expect(JSON.stringify(parsed)).toContain(
+      `"maximumRedeliveries":9,"initialRedeliveryDelay":1000,"useExponentialBackOff":${expected}`,
+    );
+  },
+);
