@@ -149,7 +149,7 @@ describe("check", () => {
 
   test("warns of the keys that a narrower policy loses", async () => {
     const destinationPolicies = [
-      { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: 5 } },
+      { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: 7 } },
       { destination: "queue://orders.new", direct: true },
     ];
     const us = { region: "us-east-1", queues: ["orders.new"], destinationPolicies };
