@@ -212,7 +212,12 @@ describe("errors and warnings point at what the user wrote", () => {
 });
 
 describe("suggestions about lost keys", () => {
-  const wide = { destination: "queue://>", ...policy, replayWhenNoConsumers: false };
+  const wide = {
+    destination: "queue://>",
+    ...policy,
+    redeliveryPolicy: { maximumRedeliveries: 7 },
+    replayWhenNoConsumers: false,
+  };
   const suggest = (input: unknown) => parseValidNetwork(input).policySuggestions ?? [];
 
   test.for<[string, object[], string[]]>([

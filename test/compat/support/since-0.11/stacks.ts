@@ -28,7 +28,8 @@ export async function addStacksSince011(checkout: string, app: App): Promise<voi
         sourceQueue: sqs.Queue.fromQueueArn(stack, `${id}Source`, arn),
       };
       const relay = new infra.FunctionRelay(stack, id, { target, ...source } as FunctionRelayProps);
-      stack.queue(name).addConsumer(relay, { batchSize });
+      // This was the count of a relay without sourceQueue.
+      stack.queue(name).addConsumer(relay, { batchSize, count: 1 });
     }
   }
 }
