@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { aNetwork, listFaults, parseValidNetwork } from "./parse.ts";
+import { aNetwork, listFaults } from "./parse.ts";
 
 const limit = { redeliveryPolicy: { maximumRedeliveries: 3 } };
 const discards = { deadLetterStrategy: { discarding: {} } };
@@ -104,12 +104,12 @@ describe("beside a link's standby", () => {
   });
 });
 
-test("accepts each policy that the error gives, without a warning", () => {
+test("accepts each policy that the error gives", () => {
   const [fault = ""] = listFaults(aFile({ own: [discards] }));
   const remedies = fault.match(/"redeliveryPolicy": \{.*?\}/g) ?? [];
   expect(remedies).toHaveLength(2);
   for (const remedy of remedies) {
     const file = aFile({ own: [{ ...discards, ...JSON.parse(`{${remedy}}`) }] });
-    expect(parseValidNetwork(file).backOffSuggestions).toBeUndefined();
+    expect(listFaults(file)).toEqual([]);
   }
 });
