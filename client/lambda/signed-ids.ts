@@ -2,12 +2,16 @@ import type { SQSRecord } from "aws-lambda";
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { fromLambdaRecord } from "../../aws/lambda/event-records.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import { isConsumedQueueName } from "../../core/destination/physical-name.ts";
 import { parseTopicArn } from "../../core/destination/topic-arn.ts";
 import {
   decodeConsumed,
   readEnvelopeTokenId,
   readSignedEnvelopeHeader,
 } from "../../core/message/decode/decode.ts";
+import { headerAttribute } from "../../core/message/wire/attributes.ts";
+import { parseEnvelope } from "../../core/message/wire/envelope.ts";
+import { parseHeader } from "../../core/message/wire/header.ts";
 import type { BrokerOptions } from "../api/options.ts";
 import { followBroker } from "../broker/follow.ts";
 import { findBroker } from "../broker/lookup.ts";
@@ -33,6 +37,21 @@ export function createSignedIdReader(
     });
     return readId(record);
   };
+}
+
+/**
+ * Whether a broker owns the record's queue, or has signed the record, as its bridges do. The
+ * duplicates of such a message differ in their SQS ids. This verifies no signature.
+ */
+export function isFromBroker({ eventSourceARN, messageAttributes, body }: SQSRecord): boolean {
+  if (isConsumedQueueName(eventSourceARN?.split(":").at(-1) ?? "")) return true;
+  // A middleware may have parsed the body.
+  const mayBeEnvelope = typeof body === "string" && body.includes(`"${headerAttribute}"`);
+  const envelope = mayBeEnvelope ? parseEnvelope(body) : undefined;
+  const header =
+    messageAttributes?.[headerAttribute]?.stringValue ??
+    (envelope?.Type === "Notification" && envelope.MessageAttributes[headerAttribute]?.value);
+  return typeof header === "string" && "sig" in parseHeader(header);
 }
 
 async function loadIdReader(

@@ -1,6 +1,7 @@
 import { createDynamoClients } from "../../aws/clients/clients.ts";
 import { createDynamoAudit } from "../../aws/dynamodb/audit.ts";
 import { createMemoryAudit } from "../../aws/memory/audit.ts";
+import { checkKeys, listKeys } from "../api/known-options.ts";
 import type { AwsOptions } from "../api/options.ts";
 import { resolveAwsSetup } from "../credentials/aws-config.ts";
 import { requireOptions } from "../errors/errors.ts";
@@ -11,6 +12,12 @@ type Opener = () => Promise<OnceStore>;
 type ClaimResult = Awaited<ReturnType<OnceStore["claim"]>>[number];
 
 const dynamoStores = new WeakSet<OnceStore>();
+const storeOptions = /* @__PURE__ */ listKeys<DynamoStoreOptions>({
+  table: true,
+  region: true,
+  credentials: true,
+  env: true,
+});
 
 /** Locates the table in which `dynamoStore` records handled messages. */
 export interface DynamoStoreOptions extends AwsOptions {
@@ -27,6 +34,7 @@ export interface DynamoStoreOptions extends AwsOptions {
  */
 export function dynamoStore(options: DynamoStoreOptions): OnceStore {
   requireOptions("dynamoStore", options);
+  checkKeys("dynamoStore", options, storeOptions);
   const openDefault = createOpener(options);
   let openAtConnection: Opener | undefined;
   let open: Opener | undefined;

@@ -87,6 +87,12 @@ export function decodePhysicalName(text: string): DecodedName | undefined {
     : undefined;
 }
 
+/** Whether this names a broker's queue for a destination or a subscription. It may be hashed. */
+export function isConsumedQueueName(text: string): boolean {
+  const kind = physicalNamePattern.exec(text)?.[3];
+  return kind === "q" || kind === "s";
+}
+
 /**
  * Returns the start of every queue, topic, table, function and role name of a broker.
  * Encoded ids contain no hyphen, so an IAM wildcard after this prefix matches no other broker.

@@ -1,4 +1,8 @@
-import { describeSubscriber, subscriptionNotFoundError } from "../../client/consumer/durable.ts";
+import {
+  checkUnchanged,
+  describeSubscriber,
+  subscriptionNotFoundError,
+} from "../../client/consumer/durable.ts";
 import { SpanMqError } from "../../client/errors/errors.ts";
 import { type DurableKey, getDurableId } from "../../core/destination/durable-queue.ts";
 import type { BrokerId, ConnectionId } from "../../core/ids.ts";
@@ -22,7 +26,7 @@ export class FakeSubscriptions {
     this.#listOpen = listOpen;
   }
 
-  /** Creates or redefines the consumer's subscription, unless a broker would refuse that. */
+  /** Creates or joins the consumer's subscription, unless the client or a broker would refuse that. */
   claim(consumer: DurableConsumer): void {
     const id = getDurableId(consumer.durable);
     const others = this.#listSubscribers(id);
@@ -31,6 +35,7 @@ export class FakeSubscriptions {
       isActive: true,
     }));
     const stored = this.#subscriptions.get(id);
+    checkUnchanged(this.#broker, stored, consumer);
     const decision = evaluateDurableRequest(stored, consumer, others, false, members);
     if (decision.verdict === "refuse") throw inUseError(decision.why);
     this.#subscriptions.set(id, { consumer, takenBy: this.#connection, madeAt: 0 });

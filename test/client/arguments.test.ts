@@ -1,7 +1,15 @@
 import { describe, expect, test } from "vitest";
 import { withDefinitions } from "../../client/connection/definitions.ts";
-import { connect, dynamoStore, once, onceInLambda } from "../../client/index.ts";
+import {
+  connect,
+  createHandler,
+  dynamoStore,
+  once,
+  onceInLambda,
+  workerMiddleware,
+} from "../../client/index.ts";
 import { toProducerMessage } from "../../client/message/outgoing.ts";
+import { createFakeConnection } from "../../local/fake/connection.ts";
 import { createRegions, settle } from "./failover/fake-regions.ts";
 import { useFakeClock } from "./fake-broker.ts";
 
@@ -123,3 +131,18 @@ test.for(["priority", "timeToLive"])("quotes a string passed as %s", (name) => {
 function buildMessage(options: object) {
   return toProducerMessage({ kind: "queue", name: "x" }, "m", options, 0);
 }
+
+test.for<[string, (options: never) => unknown]>([
+  ["connect", (typo) => connect({ network: "a", broker: "a", ...(typo as object) })],
+  ["createHandler", (typo) => createHandler(() => {}, typo)],
+  ["workerMiddleware", (typo) => workerMiddleware(typo)],
+  ["once", (typo) => once(() => {}, typo)],
+  ["onceInLambda", (typo) => onceInLambda(() => {}, typo)],
+  ["dynamoStore", dynamoStore],
+  ["createFakeConnection", createFakeConnection],
+])("%s refuses an unknown option", async ([name, call]) => {
+  const env = { AWS_ENDPOINT_URL: "http://127.0.0.1:1" };
+  await expect(async () => call({ typo: 1, env } as never)).rejects.toThrow(
+    `unknown ${name} option "typo"`,
+  );
+});

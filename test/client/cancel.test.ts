@@ -21,9 +21,12 @@ const config = aBrokerConfig(
 const denied = Object.assign(new Error("no"), { name: "AccessDeniedException" });
 const timeout = Object.assign(new Error("no answer"), { name: "TimeoutError" });
 
+const anId = "5f0c6a2e-3b1d-4c57-9a41-0d7e8f2b6c13";
+const derivedId = `dedup-${"a".repeat(32)}`;
+
 function open(overrides: Partial<ConnectionContext> = {}) {
   const context = { ...new FakeBroker().context, config, ...overrides };
-  const isCancelled = async (key: string, id = "id", timestamp = 0): Promise<boolean> => {
+  const isCancelled = async (key: string, id = anId, timestamp = 0): Promise<boolean> => {
     const message = { id, destination: toDestination(key), timestamp };
     return (await findCancellation(context.cancellations, message)) !== undefined;
   };
@@ -37,7 +40,7 @@ test.for([
   ["queue://a,topic://b", ["queue://a", "topic://b"]],
 ] as const)("%s cancels at %j", async ([name, expected]) => {
   const { connection, isCancelled } = open();
-  await connection.cancelScheduled(name, "id");
+  await connection.cancelScheduled(name, anId);
   for (const key of ["queue://a", "topic://a", "topic://b"])
     expect(await isCancelled(key), key).toBe(expected.some((each) => each === key));
 });
@@ -45,19 +48,19 @@ test.for([
 test("covers a send of the same millisecond, but not the next send", async () => {
   const { connection, isCancelled } = open();
   const before = Date.now();
-  await connection.cancelScheduled("queue://a", "dedup-1");
+  await connection.cancelScheduled("queue://a", derivedId);
   const after = Date.now();
-  expect(await isCancelled("queue://a", "dedup-1", before)).toBe(true);
-  expect(await isCancelled("queue://a", "dedup-1", after)).toBe(false);
+  expect(await isCancelled("queue://a", derivedId, before)).toBe(true);
+  expect(await isCancelled("queue://a", derivedId, after)).toBe(false);
 });
 
 test.for([
-  ["queue://a.>", "id", "INVALID_DESTINATION"],
-  [undefined, "id", "INVALID_DESTINATION"],
+  ["queue://a.>", anId, "INVALID_DESTINATION"],
+  [undefined, anId, "INVALID_DESTINATION"],
   ["queue://a", undefined, "INVALID_ARGUMENT"],
   ["queue://a", "", "INVALID_ARGUMENT"],
   ["5f0c6a2e-3b1d-4c57-9a41-0d7e8f2b6c13", "queue://a", "INVALID_ARGUMENT"],
-  ["queue://a", Promise.resolve("id"), "INVALID_ARGUMENT"],
+  ["queue://a", Promise.resolve(anId), "INVALID_ARGUMENT"],
 ] as const)("refuses %s with the id %o", async ([name, id, code]) => {
   const cancelling = open().connection.cancelScheduled(name as string, id as string);
   await expect(cancelling).rejects.toMatchObject({ code });
@@ -66,8 +69,8 @@ test.for([
 test("rejects with UNPROTECTED only if the destination's standby was not told", async () => {
   const openPartner = vi.fn<ConnectionContext["openPartner"]>().mockRejectedValue(timeout);
   const { connection, isCancelled } = open({ openPartner });
-  await connection.cancelScheduled("queue://a", "id");
-  await expect(connection.cancelScheduled("safe", "id")).rejects.toMatchObject({
+  await connection.cancelScheduled("queue://a", anId);
+  await expect(connection.cancelScheduled("safe", anId)).rejects.toMatchObject({
     code: "UNPROTECTED",
     message: expect.stringContaining("broker eu was not told"),
   });
@@ -75,8 +78,8 @@ test("rejects with UNPROTECTED only if the destination's standby was not told", 
 
   const standby = createMemoryCancellations();
   openPartner.mockResolvedValue(standby);
-  await connection.cancelScheduled("safe", "id");
-  expect(await standby.read(toDestination("queue://safe"), "id")).toHaveLength(1);
+  await connection.cancelScheduled("safe", anId);
+  expect(await standby.read(toDestination("queue://safe"), anId)).toHaveLength(1);
 });
 
 test("a bare name needs a grant for only one kind", async () => {
@@ -85,8 +88,8 @@ test("a bare name needs a grant for only one kind", async () => {
     if (destination?.kind === "topic") throw denied;
   });
   const { connection } = open({ cancellations });
-  await connection.cancelScheduled("a", "id");
-  await expect(connection.cancelScheduled("topic://a", "id")).rejects.toThrow("grantSend");
+  await connection.cancelScheduled("a", anId);
+  await expect(connection.cancelScheduled("topic://a", anId)).rejects.toThrow("grantSend");
 });
 
 test("a failover connection cancels at every broker, and names one that it cannot reach", async () => {
@@ -95,7 +98,7 @@ test("a failover connection cancels at every broker, and names one that it canno
     { broker: "ap", open: () => Promise.reject(timeout) },
     { broker: "us", open: async () => ({ connection }) },
   ] as unknown as Candidate[];
-  await expect(cancelEverywhere(candidates, "queue://a", "id")).rejects.toMatchObject({
+  await expect(cancelEverywhere(candidates, "queue://a", anId)).rejects.toMatchObject({
     code: "BROKER_UNAVAILABLE",
     broker: "ap",
   });
@@ -116,13 +119,11 @@ test.for([
   expect(candidates.map(({ broker }) => broker)).toEqual(asked);
 });
 
-test("reports the first id that no send can have returned", async () => {
-  const onProblem = vi.fn();
-  const { connection } = open({ onProblem });
-  const uuid = "5f0c6a2e-3b1d-4c57-9a41-0d7e8f2b6c13";
-  for (const id of [uuid, `dedup-${"a".repeat(32)}`, "order-42", "order-43"])
-    await connection.cancelScheduled("queue://a", id);
-  expect(onProblem.mock.calls).toMatchObject([
-    [{ code: "INVALID_ARGUMENT", message: expect.stringMatching(/order-42.*deduplicationId/) }],
-  ]);
+test("refuses a deduplicationId, and writes no marker", async () => {
+  const { connection, isCancelled } = open();
+  await expect(connection.cancelScheduled("queue://a", "order-42")).rejects.toMatchObject({
+    code: "INVALID_ARGUMENT",
+    message: expect.stringMatching(/order-42.*deduplicationId/),
+  });
+  expect(await isCancelled("queue://a", "order-42")).toBe(false);
 });

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import * as z from "zod";
-import { findSchemaFault, type StandardSchema } from "../../client/message/schema.ts";
+import { checkJson, type StandardSchema } from "../../client/message/schema.ts";
 
 const secret = "078-05-1120";
 const quoteAll: StandardSchema = {
@@ -49,7 +49,7 @@ test.for<[string, StandardSchema, unknown]>([
   ['got {"a":["…",…],"b":""}', quoteAll, { a: ['Ann "A"\nLee', 17], b: "" }],
   ["invalid value", quoteAll, secret.repeat(1_000)],
 ])("describes a refused body without its values: %s", async ([expected, schema, body]) => {
-  expect(await findSchemaFault(schema, body)).toBe(
-    `the body does not match the schema: ${expected}`,
-  );
+  expect(await checkJson(schema, JSON.stringify(body))).toEqual({
+    fault: `the body does not match the schema: ${expected}`,
+  });
 });

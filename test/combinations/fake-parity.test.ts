@@ -55,7 +55,7 @@ const whileClosing =
 /** Each list of steps, under the code of its last step. The other steps succeed. */
 const cases: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Step[]>>> = {
   nothing: {
-    "subscribing again after a close": [closed(durable()), durable({ selector })],
+    "subscribing again after a close": [closed(durable()), durable()],
     "unsubscribing after a close": [closed(durable()), unsubscribe],
     "a second member": [durable({ shared: true }), durable({ shared: true })],
     "a durable and a shared subscription with one name": [durable(), shared()],
@@ -66,6 +66,7 @@ const cases: Partial<Record<SpanMqErrorCode | "nothing", Record<string, Step[]>>
   SUBSCRIPTION_IN_USE: {
     "a second durable subscriber": [durable(), durable()],
     "sharing an unshared subscription": [closed(durable()), durable({ shared: true })],
+    "a new selector after a close": [closed(durable()), durable({ selector })],
     "a member with another selector": [shared(), shared({ selector })],
     "unsubscribing an open subscriber": [durable(), unsubscribe],
   },

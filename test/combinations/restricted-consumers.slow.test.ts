@@ -179,6 +179,7 @@ it("keeps a connection and a durable subscription from another role", async () =
   expect((await read(other.id))?.refused?.[0]?.why).toContain(`only a consumer of ${prices}`);
   expect((await read("unproven"))?.refused).toMatchObject([{ missingGrant: prices }]);
 
+  await owner.unsubscribe("audit");
   await (await owner.subscribeDurable(prices, "audit", ignore, { selector: "a = 1" })).close();
   await owner.unsubscribe("audit");
   const operator = await grant("operator", { operate: true }).connect();

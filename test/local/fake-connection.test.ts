@@ -67,11 +67,10 @@ describe("sending", () => {
     expect(fake.sent).toEqual([]);
   });
 
-  test("accepts a large body with largeMessages, and reports an unknown option", async () => {
+  test("accepts a large body with largeMessages", async () => {
     const fake = await open({ largeMessages: true });
-    await fake.send("a", "x".repeat(2_000_000), { ttl: 1 } as object);
+    await fake.send("a", "x".repeat(2_000_000));
     expect(fake.sent[0]?.text.length).toBe(2_000_000);
-    expect(fake.problems).toMatchObject([{ code: "UNKNOWN_OPTION" }]);
   });
 
   test("answers requests with onRequest", async () => {

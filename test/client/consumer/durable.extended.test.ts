@@ -108,15 +108,6 @@ describe("a durable subscription", () => {
     },
   );
 
-  test.runIf(runsReleaseTests)("is recreated when its topic changes", async () => {
-    const eu = await connectAsBilling("eu");
-    await (await subscribe(eu, "old", "moving")).subscriber.close();
-    await eu.publish("old", "lost");
-    const { texts } = await subscribe(eu, "new", "moving");
-    await eu.publish("new", "m");
-    await eventually(() => texts).toEqual(["m"]);
-  });
-
   test.runIf(runsReleaseTests)(
     "can be unsubscribed only after its subscriber has closed",
     async () => {

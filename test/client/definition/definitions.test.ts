@@ -46,10 +46,10 @@ test.for([
 describe("a send", () => {
   test("sends the input, and not the schema's output", async () => {
     const client = await createFakeConnection();
-    await client.send(orders, { ...order, note: "kept" } as typeof order, { type: "order" });
+    await client.send(orders, { ...order, note: "dropped" } as typeof order, { type: "order" });
     await client.publish(paid, order);
     expect(client.sent).toMatchObject([
-      { destination: "queue://orders.new", text: '{"id":"o-1","total":"12","note":"kept"}' },
+      { destination: "queue://orders.new", text: '{"id":"o-1","total":"12"}' },
       { destination: "topic://orders.paid", text: '{"id":"o-1","total":"12"}' },
     ]);
     expect(client.sent[0]?.options).toEqual({ type: "order" });

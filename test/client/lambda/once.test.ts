@@ -238,35 +238,58 @@ describe("on a broker's queue", () => {
     expect(handled).toHaveLength(2);
   });
 
-  test.for([
-    {
-      rule: "are one message if signedBy names the broker",
-      network: "bridging",
-      names: true,
-      runs: 1,
-    },
-    {
-      rule: "are two messages without signedBy",
-      network: "unnamed",
-      names: false,
-      runs: 2,
-    },
-  ])(
-    "two copies that a bridge sent to an external queue $rule",
-    async ({ network, names, runs }) => {
-      const { signer, deploy, ...named } = await createBrokerFunction(network);
-      await deploy();
-      const { handle, handled } = names ? named : createFunction();
-      const [wire] = encodeBridged([aMessage({ id: "m-1" })], "destination", {
-        broker: us,
-        signer,
-        hash: sha256,
-      });
-      for (const ref of ["copy1", "copy2"])
-        await handle(aSqsRecord({ ...aRecord(wire), ref }, queue));
-      expect(handled).toHaveLength(runs);
-    },
-  );
+  const encodeByBridge = (signer: Signer) =>
+    encodeBridged([aMessage({ id: "m-1" })], "destination", {
+      broker: us,
+      signer,
+      hash: sha256,
+    })[0];
+
+  test("two copies that a bridge sent to an external queue are one message", async () => {
+    const { signer, deploy, handle, handled } = await createBrokerFunction("bridging");
+    await deploy();
+    const wire = encodeByBridge(signer);
+    for (const ref of ["copy1", "copy2"])
+      await handle(aSqsRecord({ ...aRecord(wire), ref }, queue));
+    expect(handled).toHaveLength(1);
+  });
+
+  describe("without signedBy", () => {
+    const wire = encodeByBridge(createSigner(peerKey.privateKey));
+    const bridged = aSqsRecord({ ...aRecord(wire), ref: "bridged" }, queue);
+    const envelope = JSON.stringify({
+      Type: "Notification",
+      MessageId: "sns-1",
+      TopicArn: "arn:aws:sns:us-east-1:000000000000:prices",
+      Message: wire?.body,
+      MessageAttributes: { SpanMQ: { Type: "String", Value: wire?.attributes.SpanMQ?.value } },
+    });
+
+    test.for<[string, SQSRecord]>([
+      ["of a broker's queue", record("a", queue.replace("jobs", "spanmq-shop-us-q-jobs"))],
+      ["of a subscription", record("a", queue.replace("jobs", "spanmq-shop-us-s-c1-1"))],
+      ["that a broker's bridge sent", bridged],
+      ["that a broker's bridge published", { ...record("a"), body: envelope }],
+    ])("a message %s fails the invocation", async ([, refused]) => {
+      const { handle, handled } = createFunction();
+      await expect(handle(refused)).rejects.toThrow("pass signedBy");
+      expect(handled).toEqual([]);
+    });
+
+    test("a broker's message stays in its queue, and the others are handled", async () => {
+      const { handle, handled, problems } = createFunction();
+      expect(await handle(bridged, record("plain"))).toEqual(batchFailures("bridged"));
+      expect(handled).toEqual(["plain"]);
+      expect(problems).toMatchObject([{ code: "INVALID_ARGUMENT" }]);
+    });
+
+    test("the message of a standalone bridge, which signs nothing, is handled", async () => {
+      const { handle, handled } = createFunction();
+      const [unsigned] = encodeBridged([aMessage({ id: "m-1" })], "destination", undefined);
+      await handle(aSqsRecord(aRecord(unsigned), queue));
+      expect(handled).toHaveLength(1);
+    });
+  });
 
   test.for([
     {

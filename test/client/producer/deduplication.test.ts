@@ -38,7 +38,6 @@ describe("deduplicationId", () => {
     const [first, second] = await settle(Promise.all(sends));
     expect([second, ...broker.sent.map(readBrokerId)]).toEqual([first, first, first]);
     expect(broker.calls.filter(({ action }) => action.startsWith("Publish"))).toEqual([]);
-    expect(broker.problemCodes).not.toContain("UNKNOWN_OPTION");
   });
 
   test("keeps later messages of a FIFO topic on the same route", async () => {

@@ -88,12 +88,18 @@ describe.for(["send", "publish"] as const)("%s", (method) => {
     expect(broker.sentBodies).toEqual([btoa("abc")]);
   });
 
-  test("warns once about an unknown option and still sends", async () => {
-    for (const body of ["a", "b"]) await broker.connection[method]("a", body, { ttl: 5 } as never);
-    expect(broker.problems).toMatchObject([
-      { code: "UNKNOWN_OPTION", message: expect.stringMatching(/"ttl".*timeToLive/) },
-    ]);
-    expect(broker.sentBodies).toEqual(["a", "b"]);
+  test.for([
+    ["delaySeconds", 'did you mean "delayMs"?'],
+    ["MessageGroupId", 'did you mean "groupId"?'],
+    ["corelationId", 'did you mean "correlationId"?'],
+    ["ttl", "timeToLive"],
+  ] as const)("refuses the unknown option %s, unless it is undefined", async ([name, advice]) => {
+    await expect(broker.connection[method]("a", "a", { [name]: 5 })).rejects.toMatchObject({
+      code: "INVALID_ARGUMENT",
+      message: expect.stringContaining(advice),
+    });
+    await broker.connection[method]("a", "b", { [name]: undefined });
+    expect(broker.sentBodies).toEqual(["b"]);
   });
 
   test("sends nothing if the signal has already aborted", async () => {

@@ -19,7 +19,8 @@ let broker: FakeInbox;
 vi.mock("../../../client/broker/open-context.ts", () => ({
   openContext: async () => broker.context,
 }));
-vi.mock("../../../client/lambda/signed-ids.ts", () => ({
+vi.mock("../../../client/lambda/signed-ids.ts", async (importOriginal) => ({
+  ...(await importOriginal<object>()),
   createSignedIdReader: () => async () => "id",
 }));
 useFakeClock();
@@ -54,13 +55,12 @@ describe("failOnDeadLetter", () => {
   });
 
   test("marks a request that a failover connection repeats at another broker", async () => {
-    const { a, b, connect, listReports } = createRegions();
+    const { a, b, connect } = createRegions();
     const connection = await connect();
     a.isDown = true;
     const reply = connection.request("q", "a", { timeout: 2_000, failOnDeadLetter: true });
     await expect(settle(reply)).rejects.toThrow("no reply");
     expect(readAttribute(b, "SpanMQ").properties).toEqual({ [noticeRequestProperty]: null });
-    expect(listReports("UNKNOWN_OPTION")).toEqual([]);
   });
 });
 
@@ -108,7 +108,6 @@ describe("an UnrecoverableError", () => {
 
   test("asks for signedBy if onceInLambda knows no broker", async () => {
     broker = new FakeInbox();
-    expect(await invoke({})).toHaveLength(1);
-    expect(broker.problems[0]?.message).toContain("set signedBy");
+    await expect(invoke({})).rejects.toThrow("pass signedBy");
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { type TransactionContext, transact, transactional } from "../../../client/index.ts";
 import { openOutbox } from "../../../client/transaction/outbox.ts";
+import { toSendOptions } from "../../../client/transaction/output.ts";
 import { createFakeConnection } from "../../../local/fake/connection.ts";
 
 const put = { Put: { TableName: "seats", Item: { id: { S: "1A" } }, ConditionExpression: "free" } };
@@ -188,11 +189,27 @@ test("commits every call without an id, and returns its own value", async () => 
     expect(await transact(() => value, options)).toMatchObject({ isNew: true, value });
 });
 
-test("prints a misspelt option on a fake connection, as on a real one", async () => {
-  const print = vi.spyOn(console, "error").mockImplementation(ignore);
-  onTestFinished(() => print.mockRestore());
+test("refuses a misspelt option", async () => {
+  const { options } = setUp();
+  await expect(transact(ignore, { ...options, storeResults: true } as never)).rejects.toThrow(
+    'unknown transact option "storeResults": did you mean "storeResult"?',
+  );
+});
+
+test("commits nothing if an output has an unknown option", async () => {
   const { connection, options } = setUp();
-  await transact(ignore, { ...options, storeResults: true } as never);
-  expect(connection.problems).toMatchObject([{ code: "UNKNOWN_OPTION" }]);
-  expect(print.mock.calls.join()).toContain('unknown transact option "storeResults"');
+  const committing = transact((tx) => {
+    tx.write({ Put: { TableName: "orders", Item: { id: { S: "o-1" } } } });
+    tx.send("a", "m", { delaySeconds: 60 } as never);
+  }, options);
+  await expect(committing).rejects.toThrow('"delaySeconds"');
+  expect([connection.writes, connection.sent]).toEqual([[], []]);
+});
+
+test("sends an output that an earlier release stored with an unknown option", async () => {
+  const { connection } = setUp();
+  const options = { type: "invoice", delaySeconds: 60 };
+  const output = { destination: "queue://a", body: { text: "m" }, properties: {}, options };
+  await connection.send("a", "m", toSendOptions({ ...output, createdAt: 0 }));
+  expect(connection.sent).toMatchObject([{ type: "invoice" }]);
 });

@@ -125,12 +125,9 @@ test("gives the handler a typed signal", async () => {
   expect(connection.sent).toMatchObject([{ text: "false" }]);
 });
 
-test("reports an unknown option", () => {
-  const { connection, options } = setUp();
-  transactional(pay, { ...options, region: "us-east-1" } as typeof options);
-  expect(connection.problems).toMatchObject([
-    { code: "UNKNOWN_OPTION", message: expect.stringContaining('"region"') },
-  ]);
+test("refuses an unknown option", () => {
+  const options = { ...setUp().options, region: "us-east-1" };
+  expect(() => transactional(pay, options)).toThrow('unknown transactional option "region"');
 });
 
 test("refuses a write or send after the handler has returned", async () => {

@@ -9,19 +9,17 @@ function open() {
 }
 
 test.for([20_000, { timeoutMs: 20_000 }])(
-  "reports that close(%o) sets no deadline",
+  "refuses close(%o), which would set no deadline",
   async (options) => {
     const connection = open();
-    const worker = await connection.consume("a", () => {});
-    await connection.close(options as never);
-    expect(worker.health().state).toBe("closed");
-    expect(connection.problems).toMatchObject([{ code: "UNKNOWN_OPTION" }]);
+    await expect(connection.close(options as never)).rejects.toThrow(/timeout\b/);
   },
 );
 
 test.for([
   "SIGTERM",
   0,
+  1,
   null,
   new Event("abort"),
   Object.assign(new Error("closed"), { code: "EPIPE" }),
@@ -33,10 +31,9 @@ test.for([
 
 test("lists the batch options when consumeBatch gets an unknown one", async () => {
   const connection = open();
-  await connection.consumeBatch("a", () => {}, { batchSize: 5 } as object);
-  expect(connection.problems).toMatchObject([
-    { message: expect.stringMatching(/"batchSize".*maxMessages/) },
-  ]);
+  await expect(connection.consumeBatch("a", () => {}, { batchSize: 5 } as object)).rejects.toThrow(
+    /"batchSize".*maxMessages/,
+  );
 });
 
 test.for<[string, BatchHandler]>([

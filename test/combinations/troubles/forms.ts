@@ -1,5 +1,6 @@
 import middy from "@middy/core";
 import type { SQSEvent } from "aws-lambda";
+import { withDefaultBroker } from "../../../client/broker/default-broker.ts";
 import {
   createBatchHandler,
   createHandler,
@@ -79,8 +80,9 @@ export const forms = {
   lowlimit: { sqsCounts: true, build: (setup) => createHandler(each(setup), setup.options) },
   onceinlambda: {
     sqsCounts: true,
-    build: ({ work, store }) =>
+    build: ({ work, store, options }) =>
       onceInLambda(({ body }) => work(body), {
+        signedBy: withDefaultBroker(options),
         store,
         handlerTimeout: 30_000,
         onProblem: () => {},

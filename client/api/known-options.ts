@@ -1,15 +1,17 @@
-import type { FailoverBroker, FailoverOptions } from "../api/failover.ts";
+import { distance } from "fastest-levenshtein";
+import { findNearestName } from "../../core/config/validation/nearest-name.ts";
+import { invalidArgument } from "../errors/errors.ts";
+import type { SendOptions } from "../message/outgoing.ts";
+import type { FailoverBroker, FailoverOptions } from "./failover.ts";
 import type {
   BrowseOptions,
   ConnectOptions,
   ConsumeOptions,
   ReadyOptions,
   SubscribeOptions,
-} from "../api/options.ts";
-import type { SweepOptions, TransactionalOptions, TransactOptions } from "../api/transaction.ts";
-import type { CloseOptions, ConsumeBatchOptions } from "../api/worker.ts";
-import { SpanMqError } from "../errors/errors.ts";
-import type { SendOptions } from "../message/outgoing.ts";
+} from "./options.ts";
+import type { SweepOptions, TransactionalOptions, TransactOptions } from "./transaction.ts";
+import type { CloseOptions, ConsumeBatchOptions } from "./worker.ts";
 
 const messageOptions = listKeys<SendOptions>({
   properties: true,
@@ -102,29 +104,48 @@ const knownOptions = {
   }),
 };
 
-type OptionChecker = (kind: keyof typeof knownOptions, options: object | undefined) => void;
+/** @throws SpanMqError `INVALID_ARGUMENT` for an unknown option, unless it is `undefined`. */
+export function checkOptions(kind: keyof typeof knownOptions, options: object | undefined): void {
+  const more = kind === "consumer" ? `. consumeBatch adds ${batchOptions.join(", ")}` : "";
+  checkKeys(kind, options, knownOptions[kind], more);
+}
 
-/** Returns a function that reports each unknown option once. The call itself proceeds. */
-export function createOptionChecker(onProblem: (problem: Error) => void): OptionChecker {
-  const reported = new Set<string>();
-  return (kind, options) => {
-    const known = knownOptions[kind];
-    for (const name of Object.keys(options ?? {})) {
-      if (known.includes(name)) continue;
-      const problem = `unknown ${kind} option ${JSON.stringify(name)}`;
-      if (reported.has(problem)) continue;
-      reported.add(problem);
-      const more = kind === "consumer" ? `. consumeBatch adds ${batchOptions.join(", ")}` : "";
-      onProblem(
-        new SpanMqError(`${problem}: the options are ${known.join(", ")}${more}`, {
-          code: "UNKNOWN_OPTION",
-        }),
-      );
-    }
-  };
+/** Like `checkOptions`, for a function that lists its own options with `listKeys`. */
+export function checkKeys(
+  kind: string,
+  options: object | undefined,
+  known: readonly string[],
+  more = "",
+): void {
+  for (const [name, value] of Object.entries(options ?? {})) {
+    if (value === undefined || known.includes(name)) continue;
+    const nearest = findNearestOption(name, known);
+    const advice = nearest ? `did you mean "${nearest}"? The` : "remove it. The";
+    throw invalidArgument(
+      `unknown ${kind} option ${JSON.stringify(name)}: ${advice} options are ` +
+        `${known.join(", ")}${more}`,
+    );
+  }
+}
+
+/** Also finds `delayMs` for `delaySeconds`, and `groupId` for `MessageGroupId`. */
+function findNearestOption(name: string, known: readonly string[]): string | undefined {
+  const lower = name.toLowerCase();
+  return (
+    findNearestName(name, known, distance) ??
+    known.find((each) => lower.endsWith(each.toLowerCase())) ??
+    known.find((each) => lower.startsWith(each.slice(0, 5).toLowerCase()))
+  );
+}
+
+/** For options that another release has stored, which may have ignored or added one. */
+export function omitUnknownSendOptions(options: SendOptions): SendOptions {
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => messageOptions.includes(name)),
+  );
 }
 
 /** Takes a record so that the compiler notices a missing option. */
-function listKeys<T>(keys: Record<keyof T, true>): readonly string[] {
+export function listKeys<T>(keys: Record<keyof T, true>): readonly string[] {
   return Object.keys(keys);
 }
