@@ -1,9 +1,12 @@
 import { ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { expect, it } from "vitest";
 import { connectSource } from "../../bridge/providers/aws/spanmq.ts";
+import type { ConnectionContext } from "../../client/broker/context.ts";
+import { ConsumerRegistry } from "../../client/consumer/registry.ts";
 import { type Client, connect } from "../../client/index.ts";
 import { findOwnerRefusal } from "../../core/broker/control/clients/restriction.ts";
 import { approvalRows, connectionRows, durableRows } from "../../core/broker/state/rows.ts";
+import { toDestination } from "../../core/destination/destination.ts";
 import { connectionId } from "../../core/ids.ts";
 import type { ControlEvent } from "../../core/model/events.ts";
 import { createGateway } from "../../gateway/index.ts";
@@ -142,16 +145,28 @@ it("reports a refused consumer, attracts nothing for it, and admits it once it i
   await connection.close();
 });
 
+/** Replaces the subscription `audit`, as a gateway does for a JMS client. */
+async function redefine(context: ConnectionContext, topic: string, options = {}): Promise<void> {
+  const registry = new ConsumerRegistry(context, new AbortController().signal);
+  const key = { clientID: "app", subscriptionName: "audit" };
+  try {
+    await (await registry.add(toDestination(topic), ignore, options, key)).close();
+  } finally {
+    await registry.unregisterAll();
+  }
+}
+
 it("keeps a connection and a durable subscription from another role", async () => {
   const { grant } = await startEnforcedAccount(restricted);
-  const owner = await grant("owner", { consume: [prices] }).connect();
+  const ownerRole = grant("owner", { consume: [prices] });
+  const owner = await ownerRole.connect();
   for (const name of ["audit", "spare"])
     await (await owner.subscribeDurable(prices, name, ignore)).close();
   const role = grant("other", { consume: ["topic://news"] });
   const other = await role.connect();
   await sleep(2_000);
   await expect(other.unsubscribe("audit")).rejects.toMatchObject(lacking(prices));
-  await expect(other.subscribeDurable("news", "audit", ignore)).rejects.toMatchObject(
+  await expect(redefine(await role.openContext(), "topic://news")).rejects.toMatchObject(
     lacking(prices),
   );
 
@@ -179,8 +194,7 @@ it("keeps a connection and a durable subscription from another role", async () =
   expect((await read(other.id))?.refused?.[0]?.why).toContain(`only a consumer of ${prices}`);
   expect((await read("unproven"))?.refused).toMatchObject([{ missingGrant: prices }]);
 
-  await owner.unsubscribe("audit");
-  await (await owner.subscribeDurable(prices, "audit", ignore, { selector: "a = 1" })).close();
+  await redefine(await ownerRole.openContext(), prices, { selector: "a = 1" });
   await owner.unsubscribe("audit");
   const operator = await grant("operator", { operate: true }).connect();
   await operator.unsubscribe("spare");
