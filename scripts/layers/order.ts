@@ -257,7 +257,7 @@ export const roots: readonly Root[] = [
         credentials: "Resolves AWS credentials, and assumes roles",
       },
       Basics: {
-        warnings: "Warns of doubtful destinations and options",
+        warnings: "Warns of doubtful destinations and properties",
         tracing: "OpenTelemetry spans",
         api: "The connection's interfaces and options",
         definition: "Typed definitions of destinations",
