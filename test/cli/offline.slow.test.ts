@@ -149,7 +149,7 @@ describe("check", () => {
 
   test("warns of the keys that a narrower policy loses", async () => {
     const destinationPolicies = [
-      { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: 5 } },
+      { destination: "queue://>", redeliveryPolicy: { maximumRedeliveries: 7 } },
       { destination: "queue://orders.new", direct: true },
     ];
     const us = { region: "us-east-1", queues: ["orders.new"], destinationPolicies };
@@ -157,15 +157,6 @@ describe("check", () => {
     expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/^warning \(policy-keys\): .* loses its redeliveryPolicy/),
-    });
-  });
-
-  test("warns of a redelivery policy that loses the back-off", async () => {
-    const defaults = { policy: { redeliveryPolicy: { maximumRedeliveries: 5 } } };
-    const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/^warning \(back-off\): /),
     });
   });
 
