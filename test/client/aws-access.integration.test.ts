@@ -281,8 +281,10 @@ describe("the trace of the code that opens", () => {
   test("a connection is not active in onProblem", async () => {
     const spans: unknown[] = [];
     const onProblem = () => void spans.push(trace.getActiveSpan());
-    const options = { ...stubBroker, env, onProblem, misspelt: true };
-    await (await inSpan(() => connect(options))).close();
+    await inSpan(async () => {
+      await using connection = await connect({ ...stubBroker, env, onProblem });
+      await connection.send("qeue://misspelt", "m");
+    });
     expect(spans).toEqual([undefined]);
   });
 });

@@ -24,7 +24,7 @@ export const handler = {
   limited: createHandler(work, { concurrency: 1 }),
   batch: createBatchHandler((messages) => Promise.all(messages.map(work))),
   promises: createHandler((message) => [work(message)]),
-  onceInLambda: onceInLambda(({ body }) => work({ text: body }), once),
+  onceInLambda: onceInLambda(({ body }) => work({ text: body }), { ...once, signedBy: { network: "test", broker: "test" } }),
   graceful: createHandler((message) => message.signal && work(message)),
   middy: withMiddy(() => {}),
   throwing: withMiddy(() => Promise.reject(new Error("the commit failed"))),

@@ -21,13 +21,15 @@ test("replaces a local instance whose handler still runs", async () => {
     env: buildIsolatedEnvironment({ AWS_ENDPOINT_URL: endpoint, AWS_ENDPOINT_URL_SQS: endpoint }),
     allowedHosts: [],
   });
-  const send = (...bodies: string[]) =>
-    invoke(
-      createQueueEvent(
-        "queue://jobs",
-        bodies.map((body) => ({ body })),
-      ),
+  function send(...bodies: string[]): Promise<unknown> {
+    const { Records } = createQueueEvent(
+      "queue://jobs",
+      bodies.map((body) => ({ body })),
     );
+    // The function has no `signedBy`, so it reads a queue of its own.
+    const eventSourceARN = "arn:aws:sqs:us-east-1:000000000000:jobs";
+    return invoke({ Records: Records.map((record) => ({ ...record, eventSourceARN })) });
+  }
 
   const { threadId } = Object(await send("hang", "order"));
   calls.length = 0;
