@@ -265,7 +265,10 @@ describe("a message that expires while waiting for its consumer", () => {
   });
 
   test("is dropped under the discarding strategy", async () => {
-    const net = await networkWithPolicy({ deadLetterStrategy: { discarding: {} }, redeliveryPolicy: {} });
+    const net = await networkWithPolicy({
+      deadLetterStrategy: { discarding: {} },
+      redeliveryPolicy: {},
+    });
     const { client, resume } = pausedAt(net, "a");
     await late(net, queue, () => client.consume(queue), resume);
     expect([client.bodies(), net.depth("a", queue), net.depth("a", deadLetters)]).toEqual([

@@ -287,7 +287,10 @@ describe("a drain pass", () => {
   ])(
     "dead-letters a NON_PERSISTENT message only with processNonPersistent: $processNonPersistent",
     async ({ goes, ...strategy }) => {
-      const policy = { deadLetterStrategy: { sharedDeadLetterStrategy: strategy }, redeliveryPolicy: {} };
+      const policy = {
+        deadLetterStrategy: { sharedDeadLetterStrategy: strategy },
+        redeliveryPolicy: {},
+      };
       expect(await expire(expiring(policy, undefined, { deliveryMode: "NON_PERSISTENT" }))).toEqual(
         goes,
       );
