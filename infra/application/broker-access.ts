@@ -6,7 +6,7 @@ import { type NameOrDefinition, toDestinationText } from "../../core/destination
 import { checkGrant } from "../checks/grantee.ts";
 import { reportGrantsOfOtherKind } from "../checks/warnings.ts";
 import type { Topology } from "../config/topology.ts";
-import { ensureBatchFailures } from "../destinations/batch-failures.ts";
+import { ensureBatchFailures } from "../constructs/batch-failures.ts";
 import {
   grantConsumeByName,
   grantRequestByName,

@@ -3,9 +3,9 @@
 import { Stage } from "aws-cdk-lib";
 import { CfnEventSourceMapping, type IFunction } from "aws-cdk-lib/aws-lambda";
 import type { IConstruct } from "constructs";
-import { visitResources } from "../constructs/visit.ts";
-import { isMarkedAsCounting } from "./failure-counting.ts";
-import { hasQueueHandler } from "./handler-check.ts";
+import { isMarkedAsCounting } from "../checks/function-kind.ts";
+import { hasQueueHandler } from "../checks/handler-check.ts";
+import { visitResources } from "./visit.ts";
 
 const watchedStages = new WeakSet<IConstruct>();
 
