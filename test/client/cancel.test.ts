@@ -1,10 +1,12 @@
 import { expect, test, vi } from "vitest";
+import { sha256 } from "../../aws/crypto/keys.ts";
 import type { ConnectionContext } from "../../client/broker/context.ts";
 import { createConnection } from "../../client/connection/connection.ts";
 import { cancelEverywhere, listBrokersToAsk } from "../../client/failover/cancel.ts";
 import type { Candidate } from "../../client/failover/candidate.ts";
 import { findCancellation } from "../../core/broker/schedule/markers.ts";
 import { toDestination } from "../../core/destination/destination.ts";
+import { deriveMessageId } from "../../core/message/deduplication.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 import { createMemoryCancellations } from "../support/memory/cancellations.ts";
 import { FakeBroker } from "./fake-broker.ts";
@@ -117,6 +119,16 @@ test.for([
   };
   const candidates = listBrokersToAsk(selection as never, "queue://safe");
   expect(candidates.map(({ broker }) => broker)).toEqual(asked);
+});
+
+test("cancels the message of a deduplicationId that could also be an id from AWS", async () => {
+  const { connection, isCancelled } = open();
+  await connection.cancelScheduled("queue://a", anId);
+  const id = deriveMessageId(toDestination("queue://a"), anId, sha256);
+  expect([await isCancelled("queue://a", id), await isCancelled("queue://a")]).toEqual([
+    true,
+    true,
+  ]);
 });
 
 test("refuses a deduplicationId, and writes no marker", async () => {
