@@ -17,9 +17,15 @@ const delayKeys = [
 ];
 
 /**
- * Gives the default back-off to each `redeliveryPolicy` that has a limit and sets no delay. Without
- * a limit, the delays would soon reach 12 hours. A queue with `sqsEndpoint` is left out, because its
- * pollers choose their delays, and its alarm would wait for the back-off in vain.
+ * The cap is the default policy's last delay. Without it, ten redeliveries would block a FIFO group
+ * for 41 hours, and fifteen would outlast a queue that keeps messages for four days.
+ */
+const backOff = { useExponentialBackOff: true, maximumRedeliveryDelay: 625_000 };
+
+/**
+ * Gives the default back-off to each `redeliveryPolicy` that has a limit and sets no delay. A queue
+ * with `sqsEndpoint` is left out, because its pollers choose their delays, and its alarm would wait
+ * for the back-off in vain.
  *
  * @param input The file before parsing. Only it shows which keys the user left out.
  */
@@ -34,7 +40,7 @@ export function inheritBackOff(file: NetworkFile, input: NetworkInput): NetworkF
     if (delayKeys.some((key) => Object(written?.redeliveryPolicy)[key] !== undefined))
       return policy;
     if (destination && polled.includes(normalizeDestination(destination))) return policy;
-    return { ...policy, redeliveryPolicy: { ...redeliveryPolicy, useExponentialBackOff: true } };
+    return { ...policy, redeliveryPolicy: { ...redeliveryPolicy, ...backOff } };
   }
 
   function inheritEach<Owner extends { readonly destinationPolicies?: readonly object[] }>(

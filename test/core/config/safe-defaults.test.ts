@@ -127,6 +127,11 @@ describe.for(Object.entries(places))("in %s", ([, resolve]) => {
     });
   });
 
+  test("an inherited back-off waits no longer than the default policy's last delay", () => {
+    const { redeliveryPolicy } = resolve({ redeliveryPolicy: { maximumRedeliveries: 20 } });
+    expect(redeliveryPolicy).toMatchObject({ maximumRedeliveryDelay: 5 ** 4 * 1_000 });
+  });
+
   test.for(["sharedDeadLetterStrategy", "individualDeadLetterStrategy"])(
     "%s keeps NON_PERSISTENT messages unless it says otherwise",
     (name) => {
