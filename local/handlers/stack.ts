@@ -1,4 +1,4 @@
-import { Duration } from "aws-cdk-lib";
+import { Annotations, Duration } from "aws-cdk-lib";
 import {
   type CfnFunction,
   Code,
@@ -13,6 +13,8 @@ import { type CheckedHandler, HandlerError } from "./options.ts";
  * event source, environment and queue settings that it would have on AWS.
  */
 export function addHandlers(stack: BrokerStack, handlers: readonly CheckedHandler[]): void {
+  // Its advice is for CDK code. A local handler has its own option `countsFailures`.
+  Annotations.of(stack).acknowledgeWarning("spanmq:sqs-counts");
   for (const handler of handlers) {
     const { broker, label, functionName, timeoutSeconds } = handler;
     if (broker !== stack.broker) continue;
