@@ -33,9 +33,10 @@ test("the client and the admin API work, and a bare command is refused", async (
 
   const connection = await connect({ ...options, clientID: "billing" });
   onTestFinished(() => connection.close());
-  for (const topic of ["a", "b"])
+  for (const topic of ["a", "b"]) {
     await (await connection.subscribeDurable(topic, "audit", () => {})).close();
-  await connection.unsubscribe("audit");
+    await connection.unsubscribe("audit");
+  }
   const admin = await connectAdmin(options);
   const link = "us:us-eu";
   expect(await admin.stopLink(link)).toMatchObject({ state: "stopped" });
