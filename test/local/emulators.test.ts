@@ -34,8 +34,10 @@ test("queues and tables work, and stop ends a long poll and leaves no socket", a
       KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }],
     }),
   );
-  const { Table } = await dynamodb.send(new DescribeTableCommand({ TableName: "table" }));
-  expect(Table).toMatchObject({ TableStatus: "ACTIVE", TableId: expect.any(String) });
+  // As on AWS, a table becomes active after CreateTable has answered.
+  await eventually(() =>
+    dynamodb.send(new DescribeTableCommand({ TableName: "table" })),
+  ).toMatchObject({ Table: { TableStatus: "ACTIVE", TableId: expect.any(String) } });
   const poll = sqs.send(new ReceiveMessageCommand({ QueueUrl, WaitTimeSeconds: 20 })).then(
     () => "ended",
     () => "ended",
