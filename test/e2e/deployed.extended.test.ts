@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { DescribeStacksCommand } from "@aws-sdk/client-cloudformation";
 import { InvokeCommand } from "@aws-sdk/client-lambda";
 import { HeadBucketCommand } from "@aws-sdk/client-s3";
@@ -301,7 +300,8 @@ describe("the example deployed by the CDK, with IAM enforced", () => {
   test("denies what a role was not granted", async () => {
     const producer = await actors.connect("us", { send: ["orders.new"] });
     await expect(producer.publish("topic://prices.eur", "denied")).rejects.toThrow();
-    await expect(producer.cancelScheduled("queue://bulk.jobs", randomUUID())).rejects.toThrow();
+    const id = `dedup-${"0".repeat(32)}`;
+    await expect(producer.cancelScheduled("queue://bulk.jobs", id)).rejects.toThrow();
     const viewer = await actors.openAdmin("viewers");
     await expect(
       viewer.purge({ broker: "us", destination: "queue://orders.new" }),
