@@ -113,12 +113,9 @@ async function runUntilStopped(bridges: readonly StandaloneBridge[], log: Log): 
 }
 
 function logSettings({ bridge: { settings }, source, target }: LoadedBridge, log: Log): void {
-  const { name, qualityOfServiceMode, maxBatchSize, maxBatchTime } = settings;
+  const { name, qualityOfServiceMode } = settings;
   const text = `${source} -> ${target} (${qualityOfServiceMode})`;
   log(name, { event: "settings", source, target, settings }, text);
-  if (maxBatchSize === 1 || maxBatchTime !== -1) return;
-  const detail = `without \`maxBatchTime\`, messages wait until ${maxBatchSize} have arrived`;
-  log(name, { event: "warning", detail }, `warning: ${detail}`);
 }
 
 function logStatus(bridges: readonly StandaloneBridge[], log: Log): void {

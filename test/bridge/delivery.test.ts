@@ -52,6 +52,21 @@ describe("pipelining", () => {
   });
 });
 
+describe("a partial batch", () => {
+  test.for([
+    [{}, 300_000],
+    [{ maxBatchTime: -1 }, 300_000],
+    [{ maxBatchTime: 600_000 }, 600_000],
+  ] as const)("with %j is sent after %i ms", async ([settings, waitMs]) => {
+    const world = aBridge({ maxBatchSize: 10, ...settings });
+    world.produce(1, 3);
+    await world.runFor(waitMs - 1_000);
+    expect(world.listDelivered()).toEqual([]);
+    await advance(2_000);
+    expect([world.listDelivered(), world.listWaiting()]).toEqual([[1, 2, 3], []]);
+  });
+});
+
 describe("a full target", () => {
   test.for(modes)("makes %s wait in order, without using retries", async (qualityOfServiceMode) => {
     const fullUntil = Date.now() + 60_000;

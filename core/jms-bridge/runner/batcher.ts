@@ -3,6 +3,9 @@ import type { RunnerContext } from "./ports.ts";
 import { maxSharedFailures } from "./settings.ts";
 import type { Transfer } from "./transfer.ts";
 
+/** What a `maxBatchTime` of -1 means, as in a deployed bridge. Artemis would wait indefinitely. */
+const defaultBatchTimeMs = 300_000;
+
 /** Gathers messages and decides when they form a batch. */
 export class Batcher {
   readonly #context: RunnerContext;
@@ -56,8 +59,8 @@ export class Batcher {
   /** Returns true if the message has waited for `maxBatchTime`. Otherwise starts the timer. */
   #checkTime({ receivedAt }: Transfer): boolean {
     const { host, settings } = this.#context;
-    if (settings.maxBatchTime === -1) return false;
-    const waitMs = receivedAt + settings.maxBatchTime - host.now();
+    const batchTimeMs = settings.maxBatchTime === -1 ? defaultBatchTimeMs : settings.maxBatchTime;
+    const waitMs = receivedAt + batchTimeMs - host.now();
     if (waitMs <= 0) return true;
     this.#cancelTimer ??= host.schedule(waitMs, () => {
       this.#cancelTimer = undefined;

@@ -20,7 +20,7 @@ export interface BridgeSettings {
   readonly qualityOfServiceMode: (typeof modes)[number];
   /** The most messages in one send to the target, from 1 to 10000. @default 1 */
   readonly maxBatchSize: number;
-  /** Milliseconds that a message waits for its batch to fill. -1 is no limit. @default -1 */
+  /** Milliseconds that a message waits for its batch to fill. -1 is five minutes. @default -1 */
   readonly maxBatchTime: number;
   /** Milliseconds before each attempt to reconnect. -1 never reconnects. @default 5000 */
   readonly failureRetryInterval: number;
