@@ -182,11 +182,12 @@ async function startShop(
   const workers = new Map<string, Record<string, string>[]>();
 
   async function deploy(step: "original" | keyof typeof standardSteps): Promise<void> {
+    const service = step === "original" ? "Poller" : "Worker";
     for (const artifact of artifacts.get(step) ?? []) {
       const resolve = await account.deploy(toDeployedStack(artifact));
       const [, worker] =
         Object.entries<Input>(artifact.template.Resources).find(
-          ([id, { Type }]) => id.startsWith("Worker") && Type === "AWS::ECS::TaskDefinition",
+          ([id, { Type }]) => id.startsWith(service) && Type === "AWS::ECS::TaskDefinition",
         ) ?? [];
       const containers = worker?.Properties.ContainerDefinitions.map(({ Environment }: Input) =>
         Object.fromEntries(Environment.map(({ Name, Value }: Input) => [Name, resolve(Value)])),

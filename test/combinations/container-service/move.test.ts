@@ -6,7 +6,7 @@ import { buildQueueUrl } from "../../../core/destination/location.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { minuteMs, waitUntil } from "../existing-service/shop.ts";
-import { fifoSteps, original, regions, standardSteps } from "./guide.ts";
+import { fifoSteps, original, type Project, regions, standardSteps, synthesise } from "./guide.ts";
 import { groupCount, startShop } from "./shop.ts";
 import { connectToSqs } from "./tasks.ts";
 
@@ -21,6 +21,18 @@ test("the example is the guide's app after the move", () => {
   expect(readStatements(readFileSync("examples/container-service/app.ts", "utf8"))).toBe(
     readStatements(standardSteps.moved.code),
   );
+});
+
+// A service that created its own queue would delete it, with its jobs, when it is given another.
+test("the old poller keeps its queue until the last step", { timeout }, () => {
+  const listWorkers = (project: Project) =>
+    synthesise(project, "standard")
+      .filter(({ stackName }) => stackName === "Shop")
+      .flatMap(({ template }) => Object.entries(template.Resources))
+      .filter(([, resource]) => JSON.stringify(resource).includes("QUEUE_NAME"));
+  const before = listWorkers(original);
+  expect(before).toHaveLength(1);
+  expect(listWorkers(standardSteps.bridgeStopped)).toEqual(expect.arrayContaining(before));
 });
 
 test("a standard queue's move leaves nothing behind, and protects its jobs", {

@@ -84,8 +84,14 @@ export function startShop(kind: Kind) {
       }
     for (const stack of stacks) {
       await sleep(stackStartMs);
-      await aws.deploy(stack, {}, () => sleep(1_000));
       const tasks = templates.get(stack.name)?.ofType("AWS::ECS::TaskDefinition") ?? [];
+      // CloudFormation deletes a service before the queue that it refers to.
+      if (
+        stack.name === "Shop" &&
+        !tasks.some(({ properties }) => getKind(properties) === "poller")
+      )
+        await deleteService(`${stack.region} poller`);
+      await aws.deploy(stack, {}, () => sleep(1_000));
       await Promise.all(tasks.map(({ properties }) => updateService(stack, properties)));
     }
   }
@@ -109,6 +115,11 @@ export function startShop(kind: Kind) {
     services.set(service, { definition, task: await start(), start });
     await sleep(overlapMs);
     await old?.task.stop();
+  }
+
+  async function deleteService(service: string): Promise<void> {
+    await services.get(service)?.task.stop();
+    services.delete(service);
   }
 
   async function restartTasks(): Promise<void> {
@@ -151,8 +162,9 @@ export function startShop(kind: Kind) {
   };
 }
 
-function getKind({ ContainerDefinitions: [application] }: Input): string {
-  return application.PortMappings ? "api" : "worker";
+function getKind({ ContainerDefinitions: [application, sidecar] }: Input): string {
+  if (application.PortMappings) return "api";
+  return sidecar ? "worker" : "poller";
 }
 
 /** Also resolves the references to a broker's queue, which is in another stack. */
