@@ -15,6 +15,7 @@ import {
   subscriptionRows,
 } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
+import { toDestination } from "../../core/destination/destination.ts";
 import type { ExistingResource } from "../../core/destination/existing.ts";
 import { createLinkRecord, type LinkRecord } from "../../core/link/link.ts";
 import { readNetwork } from "../../infra/network/read-network.ts";
@@ -174,6 +175,45 @@ test.each([
     EventSourceMappings: [{ State }],
   }));
   expect(await checkFifoInbound(broker, connector, lambda)).toMatchObject({ result });
+});
+
+describe("an event source's ReportBatchItemFailures", () => {
+  const handler = { destination: "queue://jobs", countsFailures: true };
+  const plain = { destination: "queue://jobs" };
+  const durable = { ...handler, destination: "topic://t", clientID: "c", subscriptionName: "s" };
+
+  test.each([
+    ["is missing for a SpanMQ handler", [handler], [], "error"],
+    ["is missing for a durable subscription's handler", [durable], [], "error"],
+    ["is set", [handler], ["ReportBatchItemFailures"], "ok"],
+    ["is not listed by an emulator", [handler], undefined, "ok"],
+    ["is missing for a plain function", [plain], [], "ok"],
+    ["is missing for what may be a plain function", [handler, { ...plain, priority: 1 }], [], "ok"],
+    ["is missing only on another queue", [{ ...plain, destination: "other" }, handler], [], "ok"],
+  ])("%s", async (_, consumers, FunctionResponseTypes, result) => {
+    const file = { network: "n", brokers: { a: { region, consumers } } };
+    const broker = createFakeBroker(file, "a", () => ({}));
+    const { own } = broker.addresses;
+    const { destination, ownQueue } = broker.config.consumers[0] ?? expect.fail("no consumer");
+    const mapping = {
+      UUID: "u-1",
+      FunctionArn: `arn:aws:lambda:${region}:000000000000:function:bill`,
+      EventSourceArn: ownQueue
+        ? own.queueArn(own.clientQueue(ownQueue))
+        : own.destinationArn(toDestination(destination)),
+      State: "Enabled",
+      FunctionResponseTypes,
+    };
+    const lambda = stubClient(createLambdaClients({ ...broker.setup })(region), () => ({
+      EventSourceMappings: [mapping],
+    }));
+    const { checks } = await runDoctor(toNetwork([{ ...broker, getLambda: () => lambda }]));
+    const remedy = /function bill .* --uuid u-1 --function-response-types ReportBatchItemFailures/;
+    expect(checks.find(({ subject }) => subject === "event sources")).toMatchObject({
+      result,
+      message: expect.stringMatching(result === "ok" ? /^No event source/ : remedy),
+    });
+  });
 });
 
 describe("an existing queue", () => {
