@@ -9,6 +9,7 @@ import { SqsSubscription } from "aws-cdk-lib/aws-sns-subscriptions";
 import { Queue, type QueueProps } from "aws-cdk-lib/aws-sqs";
 import type { Construct } from "constructs";
 import { transformSync } from "esbuild";
+import { markAsCounting } from "../../../infra/checks/function-kind.ts";
 import { BrokerStack, FunctionRelay, RegionFailover } from "../../../infra/index.ts";
 import { parseNetworkOrThrow } from "../../../infra/network/read-network.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
@@ -27,6 +28,8 @@ const [
   deleteQueue = "",
   disableRelays = "",
   switchTopic = "",
+  ,
+  replaceRelay = "",
 ] = diffs;
 
 /** The guide ends with a link to this. */
@@ -70,6 +73,11 @@ export function listTopicDeployments() {
   };
 }
 
+export function listHandlerDeployments() {
+  const moved = [addBrokers, switchProducers, deleteQueue];
+  return { relayed: patch(...moved), replaced: patch(...moved, replaceRelay) };
+}
+
 function patch(...changes: string[]): string {
   return applyDiffs(before, changes);
 }
@@ -93,11 +101,27 @@ function replace(code: string, text: string, replacement: string): string {
   return code.replace(text, replacement);
 }
 
+const placeholder = () => lambda.Code.fromInline("The test supplies the module.");
+
 /** The test supplies each function's module, and the check of IAM needs fixed names. */
 class NamedFunction extends lambda.Function {
   constructor(scope: Construct, id: string, props: lambda.FunctionProps) {
     super(scope, id, { ...props, functionName: scope.node.id + id });
     (this.node.defaultChild as lambda.CfnFunction).addMetadata("spanmq:entry", id);
+  }
+}
+
+/** Stands for a `SpanMqFunction`, which would bundle its entry. */
+class HandlerFunction extends NamedFunction {
+  constructor(scope: Construct, id: string) {
+    const timeout = Duration.seconds(30);
+    super(scope, id, {
+      code: placeholder(),
+      runtime: lambda.Runtime.NODEJS_24_X,
+      handler: "index.handler",
+      timeout,
+    });
+    markAsCounting(this);
   }
 }
 
@@ -123,7 +147,7 @@ export function synthesise(source: string, kind: Kind = "standard") {
     lambda: {
       Runtime: lambda.Runtime,
       Function: NamedFunction,
-      Code: { fromAsset: () => lambda.Code.fromInline("The test supplies the module.") },
+      Code: { fromAsset: placeholder },
     },
     process: { env: { CDK_DEFAULT_ACCOUNT: accountId } },
     loadNetworkSync: () => parseNetworkOrThrow(input, accountId),
@@ -132,6 +156,7 @@ export function synthesise(source: string, kind: Kind = "standard") {
     Duration,
     FunctionRelay,
     RegionFailover,
+    SpanMqFunction: HandlerFunction,
     SqsEventSource,
     SqsSubscription,
     Topic,

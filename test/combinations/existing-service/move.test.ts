@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { regions } from "../network.ts";
-import { listDeployments, listTopicDeployments } from "./guide.ts";
+import { listDeployments, listHandlerDeployments, listTopicDeployments } from "./guide.ts";
 import { groupCount, minuteMs, startShop, waitUntil } from "./shop.ts";
 
 const billArn = toFunctionArn("ShopBill", regions.us);
@@ -116,4 +116,22 @@ test("a topic's subscription moves to the entry queue without a gap", {
   await sleep(minuteMs);
   expect(shop.sent.length).toBeGreaterThan(count + 20);
   expect(shop.listWaiting()).toEqual([]);
+});
+
+test("a handler replaces the relay under traffic", { timeout: 5 * minuteMs }, async () => {
+  const shop = startShop("standard");
+  const steps = listHandlerDeployments();
+  await shop.deploy(steps.relayed);
+  shop.state.billMs = 5_500;
+  const traffic = shop.startCheckouts();
+  await sleep(minuteMs);
+  await shop.deploy(steps.replaced);
+  await sleep(minuteMs);
+  shop.state.isOpen = false;
+  await traffic;
+  await sleep(minuteMs);
+  const relayed = shop.billed.map(({ order }) => order);
+  expect(relayed.length).toBeGreaterThan(10);
+  expect(shop.rewritten.length).toBeGreaterThan(10);
+  expect([...relayed, ...shop.rewritten].toSorted((a, b) => a - b)).toEqual(shop.sent);
 });

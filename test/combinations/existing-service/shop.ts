@@ -4,6 +4,7 @@ import { PublishCommand, SNSClient } from "@aws-sdk/client-sns";
 import { SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
 import type { SQSEvent } from "aws-lambda";
 import { expect, onTestFinished } from "vitest";
+import { createHandler } from "../../../client/index.ts";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { accountId, type HandlerModule } from "../../../local/resources/resource-type.ts";
 import { FailoverFunctions } from "../../outages/unattended/constructs.ts";
@@ -35,6 +36,8 @@ export function startShop(kind: Kind) {
   const sent: number[] = [];
   const queueUrls = new Map<number, string>();
   const billed: { order: number; region: string; batchSize: number; at: number }[] = [];
+  /** The orders that the function with `createHandler` has billed. */
+  const rewritten: number[] = [];
 
   const modules: Record<string, HandlerModule> = {
     ...failovers.modules,
@@ -66,6 +69,16 @@ export function startShop(kind: Kind) {
         }
       },
     },
+    NewBill: {
+      create: (env) =>
+        createHandler(
+          async ({ text }) => {
+            await sleep(state.billMs);
+            rewritten.push(Number(text));
+          },
+          { env },
+        ) as never,
+    },
   };
 
   /** Each changed resource takes a second, so that traffic meets every state in between. */
@@ -95,7 +108,7 @@ export function startShop(kind: Kind) {
   }
 
   function listWaiting(): number[] {
-    const done = new Set(billed.map(({ order }) => order));
+    const done = new Set([...billed.map(({ order }) => order), ...rewritten]);
     return sent.filter((order) => !done.has(order));
   }
 
@@ -106,6 +119,7 @@ export function startShop(kind: Kind) {
     sent,
     queueUrls,
     billed,
+    rewritten,
     deploy,
     listWaiting,
     startCheckouts: () => sendSteadily((order) => aws.invoke(checkouts[state.sendsAt], order)),
