@@ -49,3 +49,13 @@ test("the page counts the alarms that alarmTopic adds", () => {
   const { us } = synthesiseApp({ ...createReadmeApp(), alarmTopic: "on-call" });
   expect(page).toContain(`adds ${listResources(us, "AWS::CloudWatch::Alarm").length} alarms`);
 });
+
+test("the page names each service in which CloudFormation creates a resource", () => {
+  const { us } = synthesiseApp({ ...createReadmeApp(), alarmTopic: "on-call" });
+  const services = Object.values(us.template.Resources).flatMap(
+    ({ Type }) => /^AWS::(?!CDK|CloudFormation)(\w+)/.exec(Type)?.[1]?.toLowerCase() ?? [],
+  );
+  const [, section = ""] = page.split("## The role that deploys");
+  const listed = section.match(/(?<=`)\w+(?=`)/g) ?? [];
+  expect(listed.toSorted()).toEqual([...new Set(services)].toSorted());
+});
