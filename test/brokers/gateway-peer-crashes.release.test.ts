@@ -132,6 +132,8 @@ test("one of two gateways is active, and the other takes over", options, async (
 test("a killed gateway loses nothing", options, async () => {
   const port = await findFreePort();
   const flags = ["--network", "shop", "--broker", "us", "--region", regions.us];
+  // The network has an unaudited topic.
+  flags.push("--no-atomic-commits");
   const gateway = await startGatewayProcess([...flags, "--openwire-port", String(port)], {
     ...setup.network.environmentFor(regions.us),
     SPANMQ_GATEWAY_USERS: JSON.stringify(peerLogin),
