@@ -68,8 +68,9 @@ export function createNetworkFaults(
     received: (queues, arn, copies, by) => {
       for (const copy of copies) {
         if (copy.receiveCount > 1) injector.recordFault("redelivery", by, copy);
-        // SQS does not duplicate FIFO messages.
-        const isDuplicated = !isFifoName(arn) && injector.tryInject("duplicate", by, often, copy);
+        // SQS does not duplicate FIFO messages, and `redrive` returns each dead letter only once.
+        const canDuplicate = !isFifoName(arn) && !isDeadLetterQueue(arn);
+        const isDuplicated = canDuplicate && injector.tryInject("duplicate", by, often, copy);
         if (isDuplicated) queues.twin(arn, copy.receiptHandle);
         if (isDuplicated) reached.note(listBodies([copy]));
         const hasExpired = injector.tryInject(
@@ -140,13 +141,17 @@ function isReadByConsumers(arn: string, by: Receiver): boolean {
   return by === "consumer" || (by === "pass" && /:spanmq-\w+-\w+-q-/.test(arn));
 }
 
+function isDeadLetterQueue(arn: string): boolean {
+  return arn.endsWith("-sys-dead-letters");
+}
+
 /** Redrives dead letters. Each gets a new SQS message id. */
 function redriveDeadLetters(
   queues: MemoryQueues,
   deadLettered: DeadLetter[],
   injector: FaultInjector,
 ): void {
-  for (const arn of queues.arns().filter((entry) => entry.endsWith("-sys-dead-letters"))) {
+  for (const arn of queues.arns().filter(isDeadLetterQueue)) {
     for (const copy of queues.receive(arn, 1_000, 0) ?? []) {
       const index = deadLettered.findIndex(
         ({ body, attributes }) =>

@@ -16,14 +16,17 @@ export function listQueuedBodies(
 
 /**
  * Runs the network until all queues are empty, for at most 40 minutes. Returns remaining bodies.
+ * It repeats `redrive`, because a broker's scan for old dead letters hides them if it crashes.
  */
 export async function runUntilEmpty(
   net: SimulatedNetwork,
   isIgnored: (arn: string) => boolean,
+  redrive: () => void,
 ): Promise<string[]> {
   for (let turn = 0; turn < 8; turn += 1) {
     await net.run(5 * minute);
     if (listQueuedBodies(net, isIgnored).length === 0) break;
+    redrive();
   }
   return listQueuedBodies(net, isIgnored);
 }

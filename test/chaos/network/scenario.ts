@@ -200,7 +200,11 @@ export async function runNetworkScenario(
       : ids;
   for (const at of places) for (const cell of cells) await consume(at, cell);
   const quiet = () =>
-    runUntilEmpty(net, (arn) => transients.isOrphanedQueue(arn) || natives.ownsQueue(arn));
+    runUntilEmpty(
+      net,
+      (arn) => transients.isOrphanedQueue(arn) || natives.ownsQueue(arn),
+      () => faults.redrive(net.cloud.queues),
+    );
   const left = await quiet();
   const refused = left.length === 0 ? await removal.finish() : [];
   if (removed) {
