@@ -27,6 +27,7 @@ interface Step {
 }
 
 const region = "us-east-1";
+const table = "spanmq-bank-us-sys-commits";
 const accounts = ["ann", "bob", "cy"];
 const wait = { timeout: 240_000, interval: 50 };
 
@@ -34,7 +35,7 @@ const isWrite = ({ action }: Call) => action === "TransactWriteItems";
 const isSend = ({ action, input }: Call) =>
   action.startsWith("SendMessage") && String(input.QueueUrl).includes("ingress");
 const isDelete = ({ action }: Call) => action.startsWith("DeleteMessage");
-const isCleanUp = ({ action, input }: Call) => action === "PutItem" && input.TableName === "once";
+const isCleanUp = ({ action, input }: Call) => action === "PutItem" && input.TableName === table;
 
 const beforeWrite = { name: "before the write", matches: isWrite, isApplied: false };
 const amidSends = { name: "after 2 of 4 sends", matches: isSend, isApplied: true, skips: 1 };
@@ -118,7 +119,7 @@ test("every balance is exact after a SIGKILL at each step of a commit, in each p
   // Without the network's own schedules, only the gateway can sweep.
   const network = await startNetwork(
     { network: "bank", bestEffortFifoQueues: ["ledger.fifo"], brokers: { us } },
-    { onceTable: "once", tick: false },
+    { tick: false },
   );
   onTestFinished(() => network.stop());
   const env = network.environmentFor(region);
@@ -175,7 +176,7 @@ test("every balance is exact after a SIGKILL at each step of a commit, in each p
     await restarted;
   }
 
-  const pending = new ScanCommand({ TableName: "once", IndexName: "pending" });
+  const pending = new ScanCommand({ TableName: table, IndexName: "pending" });
   const { dynamodb } = network.clientsFor(region);
   await vi.waitUntil(async () => (await dynamodb.send(pending)).Count === 0, wait);
   // The ledger is one FIFO group, so any repeated entry would arrive before this one.
