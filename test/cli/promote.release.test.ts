@@ -42,7 +42,8 @@ test("promotes and replays without the failed region or a network file", async (
 
   const dryRun = await promote("--dry-run");
   expect(dryRun.stdout).toMatch(/queue:\/\/orders\S* +3 .*Found 3 messages of us\. Nothing/s);
-  expect(dryRun.stderr).toMatch(/Not covered at us: .* dead letters.*eu last heard from us at 2/s);
+  expect(dryRun.stderr).toContain("eu last heard from us at 2");
+  expect(dryRun.stderr).not.toContain("Not covered");
   expect(dryRun.stderr).not.toContain("--planned");
   expect(await promote()).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") });
 
