@@ -37,7 +37,10 @@ export function observeApps(Base: typeof Predictions, report: Report): typeof Pr
 
     override observe(label: string, observation: Observation): void {
       super.observe(label, observation);
-      const call = "request" in observation && parseWholeCall(observation.request);
+      if (!("request" in observation)) return;
+      // A producer probes its standby's bucket without a grant, and takes the denial as an answer.
+      if (observation.mayBeDenied && observation.request.method === "HEAD") return;
+      const call = parseWholeCall(observation.request);
       if (call) report({ call, token: this.#appId + label });
     }
   };
