@@ -135,6 +135,12 @@ describe("the rules", () => {
       [send, { ...deliver(), fails: true }, deadLetter],
     ],
     ["error", "an exception without a cut", {}, [{ ...send, error }]],
+    [
+      "error",
+      "a refused browse of a short queue",
+      {},
+      [{ ...browse, error: "too long to browse" }],
+    ],
   ])("report %s for %s", ([rule, , setup, events]) => {
     expect(check(setup, events)).toEqual([rule]);
   });

@@ -193,13 +193,23 @@ function* findErrors(ledger: Ledger): Iterable<string> {
   const retried = listRetried(ledger);
   for (const [index, event] of ledger.history.entries()) {
     const { type, error, endIndex = index } = event;
-    if (!error || retried.includes(event)) continue;
+    if (!error || retried.includes(event) || browsesLongFifo(ledger, event, endIndex)) continue;
     const connection = ledger.findConnection(event);
     const { hasListener, closeIndex = endIndex } = ledger.findSession(event) ?? {};
     if (connection && wasCut(connection, endIndex)) continue;
     if (hasListener && closeIndex < endIndex) continue;
     yield `${type} (event ${index}) threw ${error}`;
   }
+}
+
+/** A full batch can split a FIFO group and hide its rest, so the gateway may refuse the browser. */
+function browsesLongFifo({ sends }: Ledger, event: HistoryEvent, endIndex: number): boolean {
+  if (event.type !== "browse" || !event.error?.includes("too long to browse")) return false;
+  const earlier = sends.filter(
+    ({ destination, group, index }) =>
+      destination === event.destination && group !== undefined && index < endIndex,
+  );
+  return earlier.length > 10;
 }
 
 /** Lists the failed attempts to connect or subscribe that a later attempt made good. */
