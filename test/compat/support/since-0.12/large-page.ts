@@ -20,7 +20,9 @@ export const largePageScenario: Scenario = {
   configuration: configurePair(
     {
       topics: ["prices"],
-      destinationPolicies: [{ destination: prices, standby: { broker: "eu", mode: "async" } }],
+      destinationPolicies: [
+        { destination: prices, standby: { broker: "eu", mode: "async", onFailure: "fail" } },
+      ],
     },
     { topics: ["prices"] },
   ),
