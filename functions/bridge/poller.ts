@@ -1,9 +1,8 @@
-import type { Context, SQSEvent } from "aws-lambda";
+import type { SQSEvent } from "aws-lambda";
 import { createPollLease } from "../../aws/bridge/lease.ts";
 import { createDynamoClients } from "../../aws/clients/clients.ts";
 import { createBatchingDynamoAudit } from "../../aws/dynamodb/audit.ts";
 import { nodeHost } from "../../bridge/create.ts";
-import type { BridgeStatus } from "../../core/jms-bridge/management/commands.ts";
 import {
   type PollerPorts,
   pollSource,
@@ -20,7 +19,9 @@ import type { FaultMonitor } from "../health/monitor.ts";
 import { explainStrandedMessages } from "../health/retries.ts";
 import { createTransferObserver } from "../telemetry/bridge.ts";
 import { createPollObserver } from "../telemetry/poller.ts";
+import type { Handler } from "../wiring/lazy.ts";
 import { createAwsTarget, createDeadLetterTarget, createUnmatchedTarget } from "./aws-ends.ts";
+import { pollRequest, selectParkedRetries } from "./earlier-source.ts";
 import { type CommonPorts, createBridgeSinks, createCommonPorts } from "./wiring.ts";
 
 interface PolledEnds {
@@ -32,13 +33,16 @@ interface PolledEnds {
 /**
  * Creates the handler of a bridge that polls its source. A schedule invokes it every minute,
  * and so does the retry queue after a start or resume. Any other event is from the admin API.
+ *
+ * @param getParkedHandler Returns the handler that delivers what the bridge parked before it polled.
  */
 export async function createPollerHandler(
   environment: BridgeEnvironment,
   { source, target }: PolledEnds,
   shutdown: AbortSignal | undefined,
   monitor: FaultMonitor,
-): Promise<(event: object, context: Context) => Promise<BridgeStatus | undefined>> {
+  getParkedHandler: () => Promise<Handler>,
+): Promise<Handler> {
   const { setup, bridge, auditTable: table, polling } = environment;
   const sinks = createBridgeSinks(environment);
   const observer = createTransferObserver(sinks);
@@ -66,10 +70,13 @@ export async function createPollerHandler(
     onCounts,
   };
 
-  return async (event, context) => {
+  return async (event: object, context) => {
     if (!("poll" in event || "Records" in event))
       return handleCommand(toManagementPorts(common, ports), observer, Date.now, event);
-    if ("Records" in event) await refuseEarlierWork(common, event as SQSEvent);
+    if ("Records" in event) {
+      const Records = await selectParkedRetries(environment, common, event as SQSEvent);
+      if (Records.length > 0) return (await getParkedHandler())({ Records } as never, context);
+    }
     if (bridge.removed) return undefined;
     await pollSource(ports, {
       endsAt: Date.now() + periodMs,
@@ -79,23 +86,6 @@ export async function createPollerHandler(
     onPolled((await ports.store.read()).state);
     return undefined;
   };
-}
-
-/**
- * Throws for a batch that belongs to the source that Lambda read before this bridge polled, because
- * Lambda deletes a batch that succeeds. After a rollback, parked messages need their retry request.
- */
-async function refuseEarlierWork(
-  { retryQueueArn, queueInfo }: CommonPorts,
-  { Records: [record] }: SQSEvent,
-): Promise<void> {
-  if (record && record.eventSourceARN !== retryQueueArn)
-    throw new Error(`the bridge polls its source, and no longer reads ${record.eventSourceARN}`);
-  if (await queueInfo.countParked())
-    throw new Error(
-      "a bridge with a polled source cannot deliver its parked messages: deploy it with its " +
-        "earlier source until none is parked",
-    );
 }
 
 function toManagementPorts(common: CommonPorts, poller: PollerPorts): CommonPorts {
@@ -109,8 +99,8 @@ function toManagementPorts(common: CommonPorts, poller: PollerPorts): CommonPort
     },
     retryQueue: {
       // The schedule already does the job of the delayed request.
-      async send(retryRequest, delaySeconds) {
-        if (delaySeconds === 0) await common.retryQueue.send(retryRequest, 0);
+      async send(_request, delaySeconds) {
+        if (delaySeconds === 0) await common.retryQueue.send(pollRequest, 0);
       },
     },
   };
