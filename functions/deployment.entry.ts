@@ -16,6 +16,7 @@ import { createSigningKeyStore } from "../aws/crypto/signing-key.ts";
 import { createResourceEditor } from "../aws/destinations/editor.ts";
 import { createResourceInventory } from "../aws/destinations/inventory.ts";
 import { createCancellationStore } from "../aws/dynamodb/cancellations.ts";
+import { countPendingCommits } from "../aws/dynamodb/pending-commits.ts";
 import { createDeletionProtection } from "../aws/dynamodb/protection.ts";
 import { createDynamoStateStore } from "../aws/dynamodb/state-store.ts";
 import { createS3Cleanup } from "../aws/s3/objects.ts";
@@ -70,6 +71,7 @@ export async function create(env: Environment) {
       const queue = parseQueueArn(queueArn);
       return countQueueMessages(getSqs(queue.region), queue.url);
     },
+    countPendingCommits: () => countPendingCommits(dynamo, own.commitTable),
     readOverride: () => readQueueTag(sqs, own.queueUrl(own.controlQueue), overrideTag),
     openBucket: (name) => createS3Cleanup(setup, { ...own.location, name }),
     protection: createDeletionProtection(dynamo, [own.stateTable, own.auditTable]),

@@ -8,6 +8,11 @@ export function getTransactionPermissions(tableArn: string): [Permission, Permis
   return [
     // IAM authorizes each action of a transaction as if it were a call of its own.
     { actions: ["dynamodb:GetItem", "dynamodb:PutItem"], resources: [tableArn] },
-    { actions: ["dynamodb:Scan"], resources: [`${tableArn}/index/${pendingIndex}`] },
+    getPendingScanPermission(tableArn),
   ];
+}
+
+/** Lets a role list the pending commits. It sees their keys and times, and no message. */
+export function getPendingScanPermission(tableArn: string): Permission {
+  return { actions: ["dynamodb:Scan"], resources: [`${tableArn}/index/${pendingIndex}`] };
 }

@@ -19,6 +19,7 @@ import {
   rowReadActions,
 } from "../access/scopes.ts";
 import type { Permission } from "../access/statements.ts";
+import { getPendingScanPermission } from "../access/transactions.ts";
 import type { Topology } from "../config/topology.ts";
 import { batchingAuditActions } from "../constructs/audit-table.ts";
 import { getTopicSources } from "./existing.ts";
@@ -192,6 +193,7 @@ export function getDeploymentPermissions(topology: Topology): readonly Permissio
       actions: ["dynamodb:DescribeTable", "dynamodb:UpdateTable"],
       resources: [local.stateTable, local.auditTable].map(local.tableArn),
     },
+    getPendingScanPermission(local.tableArn(local.commitTable)),
     {
       actions: [
         "ssm:GetParameter",

@@ -13,6 +13,7 @@ import type {
   SigningKey,
 } from "../../ports/resources.ts";
 import type { ExistingTopics } from "../../ports/subscriptions.ts";
+import { shell } from "../../shell-command.ts";
 import { isWaiting } from "../schedule/markers.ts";
 import { findScheduled } from "../schedule/store.ts";
 import {
@@ -43,6 +44,8 @@ export interface TeardownPorts extends ShutdownPorts, CountPorts {
   readonly existingTopics: ExistingTopics;
   readonly protection: DeletionProtection;
   readonly key: SigningKey;
+  /** Counts the commits in the gateways' table that have unsent outputs. */
+  countPendingCommits(): Promise<number>;
 }
 
 /** Allows for deleting event sources. An older approval belongs to an interrupted destroy. */
@@ -133,11 +136,22 @@ async function inspectOrReopen(
       isWaiting(ports.cancellations, row),
     );
     const scheduled = messages > 0 ? [{ queue: scheduledLabel, messages }] : [];
-    return { dynamicResources, nonEmptyQueues: [...scheduled, ...inQueues] };
+    // A commit turns a queue's message into pending outputs, so these are counted last.
+    const pending = await findPendingCommits(ports, addresses);
+    return { dynamicResources, nonEmptyQueues: [...scheduled, ...pending, ...inQueues] };
   } catch (error) {
     await reopenBroker(ports, config);
     throw error;
   }
+}
+
+async function findPendingCommits(
+  ports: TeardownPorts,
+  { location, commitTable }: Addresses,
+): Promise<readonly NonEmptyQueue[]> {
+  const messages = await ports.countPendingCommits();
+  const command = shell`spanmq outbox send --broker ${location.id} --table ${commitTable}`;
+  return messages > 0 ? [{ queue: `gateways' commits, which "${command}" sends`, messages }] : [];
 }
 
 export interface UpdateBlockers {

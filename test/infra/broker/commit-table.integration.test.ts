@@ -12,7 +12,7 @@ const network = aNetwork({
 const tableName = "spanmq-orders-us-sys-commits";
 const tableArn = `arn:aws:dynamodb:us-east-1:${usAccount}:table/${tableName}`;
 
-test("a broker has the table on demand, and none of its roles or other grants can use it", () => {
+test("a broker has the table on demand, and none of its roles or grants can read a message in it", () => {
   const us = new BrokerStack(anApp(), "Us", { network, broker: "us" });
   const role = new Role(us, "Application", { assumedBy: new AccountRootPrincipal() });
   us.grantSend(role, ">");
@@ -28,8 +28,16 @@ test("a broker has the table on demand, and none of its roles or other grants ca
     {
       TableName: tableName,
       BillingMode: "PAY_PER_REQUEST",
-      GlobalSecondaryIndexes: [{ IndexName: "pending" }],
+      GlobalSecondaryIndexes: [
+        { IndexName: "pending", Projection: { ProjectionType: "KEYS_ONLY" } },
+      ],
     },
+    { PolicyName: expect.stringContaining("DeploymentRole") },
+  ]);
+  // The destroy guard counts the pending commits.
+  const statements = JSON.stringify(mentions[1]).match(/{[^{}]*sys-commits[^{}]*}/g);
+  expect(statements?.map((text) => JSON.parse(text))).toEqual([
+    { Effect: "Allow", Action: "dynamodb:Scan", Resource: `${tableArn}/index/pending` },
   ]);
   expect(us.commitTable.tableName).toBe(tableName);
 });

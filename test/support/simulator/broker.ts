@@ -388,6 +388,7 @@ export function createSimulatedBroker(
           stateStore,
           key: keyParameter,
           protection,
+          countPendingCommits: async () => 0,
           clock: cloud.now,
           sleep,
           depthLag: 60_000,

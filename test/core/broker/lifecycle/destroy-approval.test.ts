@@ -95,6 +95,7 @@ async function setUp(failingCommand?: string) {
     cancellations: createMemoryCancellations(),
     inventory: { list: async () => [], remove: vi.fn() },
     existingTopics: { unsubscribeAll: vi.fn() },
+    countPendingCommits: async () => 0,
     protection: { lift: vi.fn() },
     depths: {
       messagesIn: async (queue) =>

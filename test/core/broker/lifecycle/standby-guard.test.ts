@@ -69,6 +69,7 @@ async function setUp(broker: string, state: State) {
     depths: { messagesIn: async (queue: string) => (nonEmpty && queue.endsWith(nonEmpty) ? 3 : 0) },
     events: { send: async () => ({ dropped: 0 }) },
     existingTopics: { unsubscribeAll: async () => {} },
+    countPendingCommits: async () => 0,
     protection: { lift: async () => {} },
     key: { ensure: async () => ({ kid: "k", key: "" }), remove: async () => {} },
     clock: () => now,

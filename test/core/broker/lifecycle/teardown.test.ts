@@ -52,6 +52,7 @@ async function setUp(config: BrokerConfig = buildConfig()) {
         return { dropped: events.length };
       },
     },
+    countPendingCommits: async () => 0,
     existingTopics: { unsubscribeAll: async () => {} },
     protection: { lift: async () => void done.push("lift protection") },
     key: {
