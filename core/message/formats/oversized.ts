@@ -1,6 +1,7 @@
 import type { TransportRecord, WireMessage } from "../message.ts";
-import { destinationAttribute, headerAttribute, sourceAttribute } from "../wire/attributes.ts";
+import { sourceAttribute } from "../wire/attributes.ts";
 import { readReason } from "./dead-letter.ts";
+import { toEntryAttributes } from "./entry-record.ts";
 
 const markerPrefix = "SpanMQ.oversized:";
 const maxGroupIdLength = 128;
@@ -15,11 +16,9 @@ export function toOversizedDeadLetter({
   traceHeader,
   entry,
 }: TransportRecord): WireMessage {
-  // The conversion of an entry queue's record has added these two.
-  const { [destinationAttribute]: _address, [headerAttribute]: _header, ...sent } = attributes;
   return {
     body,
-    attributes: entry === undefined ? attributes : sent,
+    attributes: entry === undefined ? attributes : toEntryAttributes(attributes),
     fairGroup: getMarker(entry),
     ...(traceHeader !== undefined && { traceHeader }),
   };

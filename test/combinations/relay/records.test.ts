@@ -29,7 +29,8 @@ function synthesisePair() {
 }
 
 const lists = { stringListValues: [], binaryListValues: [] };
-const names = [..."abcdefgh"];
+// On the ingress queue, `destination` would be the message's address.
+const names = [..."abcdefg", "destination"];
 const MessageAttributes = {
   ...Object.fromEntries(names.map((name) => [name, { DataType: "String", StringValue: name }])),
   total: { DataType: "Number.cents", StringValue: "1250" },
@@ -118,12 +119,14 @@ test.for([
   },
 );
 
-test("drops reserved attributes", async () => {
+test("drops SpanMQ's attributes, and takes none for an address", async () => {
   const { send, listRecords } = await startRelays(stacks);
   const text = { DataType: "String", StringValue: "queue://elsewhere" };
   await send("orders", "a", { MessageAttributes: { destination: text, "SpanMQ.from": text } });
   await sleep(minuteMs);
-  expect(listRecords().map(({ messageAttributes }) => messageAttributes)).toEqual([{}]);
+  expect(listRecords().map(({ messageAttributes }) => messageAttributes)).toEqual([
+    { destination: { dataType: "String", stringValue: text.StringValue, ...lists } },
+  ]);
 });
 
 test("keeps the SpanMQ attribute for a client's properties and binary body", async () => {

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
+import { decodeIngress } from "../../../../core/message/decode/decode.ts";
 import { fromEntryRecord } from "../../../../core/message/formats/entry-record.ts";
+import { toOversizedDeadLetter } from "../../../../core/message/formats/oversized.ts";
 import { readWirePointer } from "../../../../core/message/formats/pointer.ts";
 
 const record = { ref: "1", id: "1", sentAt: 1, receiveCount: 1, attributes: {} };
@@ -21,4 +23,13 @@ test("ignores a pointer inside a body that looks like an SNS envelope", () => {
   });
   expect(readWirePointer({ ...record, body })).toMatchObject({ key: "k" });
   expect(readWirePointer(fromEntryRecord({ ...record, body }, "queue://a"))).toBeUndefined();
+});
+
+test("an attribute named destination is the sender's data, and not an address", () => {
+  const attributes = { destination: { type: "String.uri", value: "queue://other" } };
+  const converted = fromEntryRecord({ ...record, body: "text", attributes }, "queue://a");
+  expect(decodeIngress(converted, { self: "us" } as never)).toMatchObject({
+    message: { destination: { kind: "queue", name: "a" }, native: attributes },
+  });
+  expect(toOversizedDeadLetter(converted).attributes).toEqual(attributes);
 });
