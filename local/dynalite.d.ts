@@ -51,7 +51,26 @@ declare module "dynalite/validations/*Item.js" {
 }
 
 declare module "dynalite/validations/index.js" {
+  namespace validations {
+    interface UpdateAction {
+      readonly type: string;
+      readonly path: readonly (string | number)[];
+    }
+    /** A value, a path, or an operator or function with its arguments. */
+    interface Operand {
+      readonly L?: object;
+      readonly M?: object;
+      readonly args?: readonly Operand[];
+    }
+    interface ParsedRequest {
+      readonly _updates?: { readonly sections: UpdateAction[] };
+      readonly _condition?: { readonly expression: Operand };
+      readonly _filter?: { readonly expression: Operand };
+    }
+  }
   const validations: {
+    /** Adds the parsed expressions to the request, or returns why one is invalid. */
+    validateExpressions(request: validations.ParsedRequest): string | undefined;
     checkTypes<T>(request: T, types: object): T;
     /** Also adds the parsed expressions to the request. */
     checkValidations(request: object, types: object, custom: unknown, store: object): void;

@@ -5,6 +5,7 @@ import { readCredentialScope } from "../http/credential-scope.ts";
 import { declaresMoreThan, readBody } from "../http/read-body.ts";
 import { ServiceError } from "../http/service-error.ts";
 import { readErrorBody } from "./errors.ts";
+import { correctExpressions } from "./expressions.ts";
 import { runInserts } from "./inserts.ts";
 import { createRegionalStores } from "./stores.ts";
 import { Transactions } from "./transactions.ts";
@@ -18,6 +19,7 @@ const maxRequestMiB = 16;
  * @param globalTables All regions share these tables. Add a table's name before creating it.
  */
 export function createDynamoServer(globalTables: ReadonlySet<string> = new Set()): Server {
+  correctExpressions();
   const openStore = createRegionalStores(globalTables);
   const serversByRegion = new Map<string, Server>();
   return createServer((request, response) => {
