@@ -36,11 +36,21 @@ test("a broker refuses a destroy until its gateways' outputs are sent", async ()
   putCommit("second", pending);
   putCommit("sent", {});
   await expect(destroy()).rejects.toThrow(
-    `"spanmq outbox send --broker us --table ${TableName}" sends (2)`,
+    `"spanmq outbox send --broker us --table ${TableName}" sends, and deleting that table discards (2)`,
   );
   putCommit("first", {});
   putCommit("second", {});
   await expect(destroy()).resolves.toBeDefined();
+});
+
+test("it refuses if they are sent while it counts, because SQS's counts lag", async () => {
+  const { aws, putCommit, destroy } = await start();
+  putCommit("first", pending);
+  aws.beforeCall(({ operation, caller }) => {
+    if (operation === "GetQueueAttributes" && caller?.endsWith("-deployment"))
+      putCommit("first", {});
+  });
+  await expect(destroy()).rejects.toThrow("(1)");
 });
 
 test("a broker that cannot count them refuses too", async () => {

@@ -130,14 +130,19 @@ async function inspectOrReopen(
     // `resting` lists dispatch's output queues, in which messages wait. `fed` lists its input
     // queues.
     const queues = { ...stackQueues, resting: [...stackQueues.resting, ...dynamicQueues] };
+    // A gateway can send a pending output too late for SQS's counts, or commit a queue's message
+    // after them, so its commits are counted both before and after the queues.
+    const pendingBefore = await ports.countPendingCommits();
     const inQueues = await countRemainingMessages(ports, queues);
     // Dispatch moves messages from its input queues to the table, and a closed broker releases none.
     const { length: messages } = await findScheduled(ports.stateStore, maxScheduledCount, (row) =>
       isWaiting(ports.cancellations, row),
     );
     const scheduled = messages > 0 ? [{ queue: scheduledLabel, messages }] : [];
-    // A commit turns a queue's message into pending outputs, so these are counted last.
-    const pending = await findPendingCommits(ports, addresses);
+    const pending = listPendingCommits(
+      pendingBefore || (await ports.countPendingCommits()),
+      addresses,
+    );
     return { dynamicResources, nonEmptyQueues: [...scheduled, ...pending, ...inQueues] };
   } catch (error) {
     await reopenBroker(ports, config);
@@ -145,13 +150,13 @@ async function inspectOrReopen(
   }
 }
 
-async function findPendingCommits(
-  ports: TeardownPorts,
+function listPendingCommits(
+  messages: number,
   { location, commitTable }: Addresses,
-): Promise<readonly NonEmptyQueue[]> {
-  const messages = await ports.countPendingCommits();
+): readonly NonEmptyQueue[] {
   const command = shell`spanmq outbox send --broker ${location.id} --table ${commitTable}`;
-  return messages > 0 ? [{ queue: `gateways' commits, which "${command}" sends`, messages }] : [];
+  const queue = `gateways' commits, which "${command}" sends, and deleting that table discards`;
+  return messages > 0 ? [{ queue, messages }] : [];
 }
 
 export interface UpdateBlockers {
