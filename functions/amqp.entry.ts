@@ -2,7 +2,7 @@ import type { Environment } from "../aws/clients/setup.ts";
 import type { TargetProvider } from "../core/jms-bridge/runner/provider.ts";
 import { type AmqpHost, createAmqpEnds, lambdaHost } from "./bridge/amqp-ends.ts";
 import { createRoleSource } from "./bridge/aws-ends.ts";
-import { withoutSource } from "./bridge/earlier-source.ts";
+import { createParkedPorts } from "./bridge/earlier-source.ts";
 import { createMonitoredBridge } from "./bridge/health.ts";
 import { createPollerHandler } from "./bridge/poller.ts";
 import { ProviderSender } from "./bridge/provider-sender.ts";
@@ -32,7 +32,7 @@ async function createHandler(
   const { source = createRoleSource(environment), target } = createAmqpEnds(environment, host);
   if (source) {
     const parked = createLazy(() =>
-      createSendingHandler(withoutSource(environment), target, monitor),
+      createSendingHandler(environment, target, monitor, createParkedPorts),
     );
     return createPollerHandler(environment, { source, target }, host.shutdown, monitor, parked);
   }
@@ -49,6 +49,7 @@ async function createSendingHandler(
   environment: BridgeEnvironment,
   target: TargetProvider | undefined,
   monitor: FaultMonitor,
+  createPorts: typeof createTransferPorts = createTransferPorts,
 ): Promise<Handler> {
   const sinks = createBridgeSinks(environment);
   const sender: ProviderSender | undefined =
@@ -59,7 +60,7 @@ async function createSendingHandler(
       () => ports.loadSourceContext(),
       (why) => sinks.log("warn", "warning", { bridge: environment.bridge.name, why }),
     );
-  const ports = await createTransferPorts(environment, sinks, sender);
+  const ports = await createPorts(environment, sinks, sender);
   const observer = explainBridgeRetries(createTransferObserver(sinks), monitor);
   const transfer = createTransferHandler(ports, observer, Date.now);
   if (!sender) return transfer;

@@ -2,9 +2,11 @@
 // still remains.
 
 import type { SQSEvent, SQSRecord } from "aws-lambda";
-import type { RetryRequest } from "../../core/jms-bridge/batch/ports.ts";
+import type { BridgeSender, RetryRequest } from "../../core/jms-bridge/batch/ports.ts";
 import type { BridgeEnvironment } from "../environment/bridge.ts";
-import type { CommonPorts } from "./wiring.ts";
+import type { TransferPorts } from "../handlers/transfer.ts";
+import type { Sinks } from "../telemetry/broker.ts";
+import { type CommonPorts, createTransferPorts } from "./wiring.ts";
 
 /** The only request that a polled bridge sends to itself. It starts a poll at once. */
 export const pollRequest: RetryRequest = { attempt: "poll" };
@@ -33,8 +35,15 @@ export async function selectParkedRetries(
   return [];
 }
 
-/** Returns the settings with which the transfer handler reads only the parked messages. */
-export function withoutSource(environment: BridgeEnvironment): BridgeEnvironment {
+/** Creates the adapters with which the transfer handler delivers only the parked messages. */
+export async function createParkedPorts(
+  environment: BridgeEnvironment,
+  sinks: Sinks,
+  externalTarget?: BridgeSender,
+): Promise<TransferPorts> {
   const source = { ...environment.source, queueArn: environment.undeliveredArn };
-  return { ...environment, source, detached: true };
+  const settings = { ...environment, source, detached: true };
+  const { store, ...ports } = await createTransferPorts(settings, sinks, externalTarget);
+  // The polls keep the bridge's state. A second writer would spend its retries and end its back-off.
+  return { ...ports, store: { ...store, update: () => store.read() } };
 }

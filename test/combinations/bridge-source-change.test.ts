@@ -75,6 +75,14 @@ test.for([0, 5])("they arrive once if the outage lasts for %d more minutes", asy
   expect(await bridge.status()).toMatchObject({ state: "running", parked: 0, faults: [] });
 });
 
+test("their retries leave the state to the polls, so an outage counts once", async () => {
+  const { bridge } = await changeSourceInOutage();
+  await sleep(minuteMs + 30_000);
+  const { retries } = await bridge.status();
+  await sleep(5 * minuteMs);
+  expect((await bridge.status()).retries - retries).toBe(5);
+});
+
 test("they wait while the bridge is paused, and a resume still polls at once", async () => {
   const { aws, bridge, send, listDelivered } = await changeSourceInOutage();
   await bridge.pause();
