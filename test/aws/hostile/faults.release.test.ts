@@ -25,7 +25,7 @@ import {
   SendMessageCommand,
   SQSClient,
 } from "@aws-sdk/client-sqs";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { longWait } from "../../support/eventually.ts";
 import { createFaultProxy } from "../../support/hostile/fault-proxy.ts";
 import type { FaultName } from "../../support/hostile/faults.ts";
@@ -146,10 +146,14 @@ describe(`fault injection (seed ${seed}): a received message`, () => {
     await makeQueue();
     await sendAll("x");
     always("duplicates");
+    // On a busy host, the next three calls can take longer than the duplicate's delay.
+    vi.useFakeTimers({ toFake: ["Date"] });
+    onTestFinished(() => void vi.useRealTimers());
     const [first] = await receive();
     layer.disableFaults();
     if (first) await remove(first);
     expect(await receive()).toEqual([]);
+    vi.useRealTimers();
     const [again] = await vi.waitUntil(async () => nonEmpty(await receive()), longWait);
     expect(again).toMatchObject({
       MessageId: first?.MessageId,
