@@ -211,7 +211,7 @@ describe("an event source's ReportBatchItemFailures", () => {
     const remedy = /function bill .* --uuid u-1 --function-response-types ReportBatchItemFailures/;
     expect(checks.find(({ subject }) => subject === "event sources")).toMatchObject({
       result,
-      message: expect.stringMatching(result === "ok" ? /^No event source/ : remedy),
+      message: expect.stringMatching(result === "ok" ? /none of yours ignores/ : remedy),
     });
   });
 });

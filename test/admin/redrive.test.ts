@@ -176,13 +176,18 @@ test.for([
         DeadLetterQueueSourceArn: `arn:aws:sqs:${region}:000000000000:spanmq-n-a-${source}`,
       },
       MessageAttributes: toAttributes({
-        destination: { type: "String", value: "queue://payments" },
+        destination: { type: "String", value: "queue://refunds" },
         SpanMQ: { type: "String", value: '{"v":1,"destination":"queue://payments"}' },
       }),
     };
     const { calls, sent } = await runRedrive([letter], undefined, to);
     expect(calls).toEqual([`send spanmq-n-a-${target}`, "delete"]);
     expect(JSON.stringify(sent).includes("payments")).toBe(keepsHeader);
+    // An entry's attribute named `destination` stays as data, but is never the ingress's address.
+    const address = target === "sys-ingress" ? /^queue:\/\/(x|uploads)$/ : /refunds/;
+    expect(sent).toMatchObject([
+      { MessageAttributes: { destination: { StringValue: expect.stringMatching(address) } } },
+    ]);
   },
 );
 
