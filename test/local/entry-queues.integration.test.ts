@@ -53,8 +53,13 @@ async function deliver(MessageBody: string, attributes: Record<string, string> =
   return find();
 }
 
+test("delivers an attribute named destination, and does not obey it", async () => {
+  const properties = { destination: "queue://payments" };
+  const message = await deliver("text", properties);
+  expect(message).toMatchObject({ destination: "queue://uploads", properties });
+});
+
 test.each<Record<string, string>>([
-  { destination: "queue://payments" },
   { SpanMQ: '{"v":1,"destination":"queue://payments","deduplicationId":"d"}' },
   { SpanMQ: "malformed" },
   { "SpanMQ.deadLetter": '{"reason":"expired","destination":"queue://payments"}' },
