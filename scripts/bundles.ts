@@ -44,6 +44,23 @@ export const sdkVersionsOnly: Plugin = {
   },
 };
 
+/**
+ * DynamoDB's client builds an LRU cache for endpoint discovery, which none of its commands uses.
+ * A map has the same methods, and saves the cache's 7 KB of libraries.
+ */
+const plainEndpointCache: Plugin = {
+  name: "plain-endpoint-cache",
+  setup({ onResolve, onLoad }) {
+    const namespace = "endpoint-cache";
+    onResolve({ filter: /^mnemonist\/lru-cache$/ }, ({ path, importer }) =>
+      importer.includes(namespace) ? { path, namespace } : undefined,
+    );
+    onLoad({ filter: /.*/, namespace }, () => ({
+      contents: "export default class extends Map { constructor() { super(); } peek = this.get; }",
+    }));
+  },
+};
+
 /** Empties `outdir`, bundles every handler into it as for deployment, and measures the bundles. */
 export async function measureBundles(outdir: string): Promise<readonly Bundle[]> {
   const entries = await listHandlerEntries();
@@ -67,11 +84,11 @@ export async function listHandlerEntries(): Promise<string[]> {
   return [...entries.map((file) => join("functions", file)), ...applications];
 }
 
-/** The options of the package's handlers. A checkout differs only in how it keeps function names. */
+/** The options of the package's handlers. A checkout bundles without the plugins. */
 export const handlerBuildOptions = {
   bundle: true,
   minify: bundling.minify,
-  plugins: [addStackNames(), sdkVersionsOnly],
+  plugins: [addStackNames(), sdkVersionsOnly, plainEndpointCache],
   platform: "node",
   format: bundling.format,
   target: bundling.target,
