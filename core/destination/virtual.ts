@@ -94,7 +94,7 @@ const sourceFilters = new WeakMap<VirtualDestination, DestinationFilter>();
 function appliesTo(rule: VirtualDestination, destination: Destination): boolean {
   const matches = sourceFilters.get(rule) ?? compileFilter(toDestination(rule.source));
   sourceFilters.set(rule, matches);
-  // Only a subscription keeps the order, because its one target is a FIFO queue with a home.
+  // Only a subscription keeps the order, because a FIFO one is a single queue with a home.
   return matches(destination) && (!isFifo(destination) || "subscription" in rule);
 }
 
@@ -134,6 +134,12 @@ export function findSubscription(
   return rule && kind === "queue"
     ? listSubscriptions({ virtualDestinations: [rule] })[0]
     : undefined;
+}
+
+/** Whether the queue is a subscription to a FIFO topic. */
+export function hasFifoTopic(config: VirtualConfig, queue: Destination): boolean {
+  const subscription = findSubscription(config, queue);
+  return subscription !== undefined && isFifo(subscription.topic);
 }
 
 /** Whether a composite rule may keep messages from the destination's own consumers. */

@@ -48,6 +48,7 @@ const network = prepareNetwork(
       ledger: { topic: "payments", selector: "kind = 'paid'" },
       mail: { topic: "payments" },
       "steps.fifo": { topic: "changes.fifo" },
+      audit: { topic: "changes.fifo", selector: "kind = 'paid'" },
     },
     brokers: { us: describeBroker("us", "eu"), eu: describeBroker("eu", "us") },
     links: [{ link: "us <-> eu", decreaseNetworkConsumerPriority: true }],
@@ -78,7 +79,9 @@ async function start() {
   });
   const ledger = grant("ledger", { lambda: ["queue://ledger"] });
   const publisher = grant("publisher", { send: ["topic://payments", "topic://changes.fifo"] });
-  const worker = grant("worker", { consume: ["queue://mail", "queue://steps.fifo"] });
+  const worker = grant("worker", {
+    consume: ["queue://mail", "queue://steps.fifo", "queue://audit"],
+  });
   const openAdmin = grant("operator", { operate: true }).connectAdminToPair;
 
   async function open(role: typeof publisher, broker: Broker) {
@@ -94,7 +97,7 @@ async function start() {
     return received;
   }
   const [us, eu] = [await open(publisher, "us"), await open(publisher, "eu")];
-  return { aws, us, eu, publisher, booked, rejected, collect, openAdmin };
+  return { aws, us, eu, publisher, worker, open, booked, rejected, collect, openAdmin };
 }
 
 test("handles each event once in its own region, and redrives to one subscription", async () => {
@@ -243,6 +246,49 @@ test("keeps a FIFO group's order through a promotion", async () => {
   const received = await collect("eu", "steps.fifo");
   await sleep(3 * minuteMs);
   expect(received).toEqual(steps);
+});
+
+test("feeds a standard subscription from a FIFO topic, with its own dead letters", async () => {
+  const { us, worker, open, collect, openAdmin } = await start();
+  const steps = await collect("us", "steps.fifo");
+  const audited: string[] = [];
+  let isBroken = true;
+  await (await open(worker, "eu")).consume("audit", ({ text, groupId }) => {
+    if (text === "bad" && isBroken) throw new UnrecoverableError("invalid");
+    audited.push(`${text} of ${groupId}`);
+  });
+  await sleep(minuteMs);
+  await us.publish("changes.fifo", "bad", { ...paid, groupId: "g" });
+  await us.publish("changes.fifo", "refund", { ...refund, groupId: "g" });
+  await us.publish("changes.fifo", "good", { ...paid, groupId: "g" });
+  await sleep(minuteMs);
+  expect(audited).toEqual(["good of g"]);
+
+  isBroken = false;
+  expect(await (await openAdmin()).redrive({ broker: "eu" })).toMatchObject({ redriven: 1 });
+  await sleep(minuteMs);
+  expect(audited).toEqual(["good of g", "bad of g"]);
+  expect(steps).toEqual(["bad", "refund", "good"]);
+});
+
+test("recovers a FIFO topic's standard subscription, and repeats no event", async () => {
+  const { aws, us, collect, openAdmin } = await start();
+  const publish = (text: string, kind = paid) =>
+    us.publish("changes.fifo", text, { ...kind, groupId: "g" });
+  await publish("queued");
+  await sleep(10_000);
+  aws.failService(regions.us, "lambda-polling");
+  await publish("refund", refund);
+  await publish("unrouted");
+  aws.fail(regions.us, "error");
+
+  await (await openAdmin()).promote(toEu);
+  const audited = await collect("eu", "audit");
+  await sleep(3 * minuteMs);
+  expect(audited.toSorted()).toEqual(["queued", "unrouted"]);
+  aws.restore(regions.us);
+  await sleep(5 * minuteMs);
+  expect(audited).toHaveLength(2);
 });
 
 test("keeps a backlog through two promotions in a row", async () => {

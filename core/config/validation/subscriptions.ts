@@ -102,8 +102,6 @@ function findFifoProblem(
   { id, destinationPolicies = [] }: BrokerDefinition,
 ): string | undefined {
   const [topicKey, queueKey] = [topic, queue].map(toDestinationKey);
-  if (isFifo(topic) && !isFifo(queue))
-    return `${topicKey} is FIFO, so its subscription must be too; rename it to "${queue.name}.fifo"`;
   if (!isFifo(topic) && isFifo(queue))
     return `${topicKey} is not FIFO, so its subscription has no order; remove .fifo from the name`;
   if (!isFifo(queue) || resolvePolicy(destinationPolicies, queue).home) return undefined;

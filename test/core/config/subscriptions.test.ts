@@ -145,7 +145,6 @@ describe("refusals", () => {
       { eu: { topics: [{ name: "payments", removed: true }] } },
       "eu is removing topic://payments",
     ],
-    ["a standard name", withLedger({ topic: "payments.fifo" }), 'rename it to "ledger.fifo"'],
     [
       "a FIFO name",
       { subscriptions: { "ledger.fifo": { topic: "payments" } } },

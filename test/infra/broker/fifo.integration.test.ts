@@ -484,7 +484,7 @@ describe("in CDK code", () => {
 
   test("addConsumer rejects a FIFO topic and explains the alternative", () => {
     expect(() => synthesiseWith((stack, fn) => stack.topic("prices.fifo").addConsumer(fn))).toThrow(
-      /topic prices\.fifo is FIFO, and SNS cannot deliver .* to a function: subscribe a FIFO queue/,
+      /topic prices\.fifo is FIFO, and SNS cannot deliver .* to a function: declare a queue/,
     );
   });
 

@@ -10,6 +10,7 @@ import {
   toDestinationKey,
 } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
+import { hasFifoTopic } from "../../../destination/virtual.ts";
 import { invariant } from "../../../invariant.ts";
 import { listOpenBreakers, type OpenBreakers } from "../../../link/breaker.ts";
 import type { Hash, Message } from "../../../message/message.ts";
@@ -164,8 +165,10 @@ function loadGroupOwners(
   const grouped = messages.flatMap((routable): GroupedMessage[] => {
     const { destination, groupId } = routable.message;
     if (!groupId || destination.kind !== "queue" || isFifo(destination)) return [];
-    if (context.getPolicy(destination).messageGroups === false || routable.consumerReport)
-      return [];
+    // Every event of a FIFO topic has a group, so there it does not ask for an owner.
+    const { messageGroups = !hasFifoTopic(context.config, destination) } =
+      context.getPolicy(destination);
+    if (!messageGroups || routable.consumerReport) return [];
     const view = context.views.get(toDestinationKey(destination));
     return view && view.candidates.length > 0 ? [{ routable, view }] : [];
   });

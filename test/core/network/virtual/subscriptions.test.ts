@@ -164,3 +164,38 @@ test.for(["a", "b"])(
     expect(newHome.bodies()).toContain("g-20");
   },
 );
+
+/** Adds the standard subscription `mail` to the FIFO topic of `ledger.fifo`. */
+function withMail(network: NetworkInput, policy = {}): NetworkInput {
+  const { subscriptions, defaults, ...rest } = withFifoLedger(network);
+  const policies = [
+    ...(defaults?.destinationPolicies ?? []),
+    { destination: "queue://mail", ...policy },
+  ];
+  return {
+    ...rest,
+    defaults: { ...defaults, destinationPolicies: policies },
+    subscriptions: { ...subscriptions, mail: { topic: "payments.fifo" } },
+  };
+}
+
+test.for([
+  { policy: {}, busyWorkers: 2 },
+  { policy: { messageGroups: true }, busyWorkers: 1 },
+])(
+  "a standard subscription with $policy gives a FIFO topic's group to $busyWorkers workers",
+  async ({ policy, busyWorkers }) => {
+    const net = await simulate(withMail(networkOf(pair), policy));
+    const ledger = await net.startConsumer("a", `${queue}.fifo`);
+    const workers = [
+      await net.startConsumer("a", "queue://mail"),
+      await net.startConsumer("b", "queue://mail"),
+    ];
+    const events = bodies("g", 30);
+    net.publishInOrder("a", `${topic}.fifo`, events);
+    await net.run();
+    const shares = workers.map((each) => each.bodies()).filter(({ length }) => length > 0);
+    expect(shares).toHaveLength(busyWorkers);
+    expect([shares.flat().toSorted(), ledger.bodies()]).toEqual([events.toSorted(), events]);
+  },
+);
