@@ -109,14 +109,26 @@ export async function awaitTransaction<T>(fill: () => T): Promise<Awaited<T>> {
   }
 }
 
+const refusals = {
+  send: [
+    "send, publish or reply",
+    "use tx.send or tx.publish, or a connection's send if every attempt must send",
+  ],
+  request: ["request", "make the request before the transaction"],
+  cancelScheduled: [
+    "cancelScheduled",
+    "cancel after the commit, or let the scheduled message's handler check the stored state",
+  ],
+} as const;
+
 /** @throws SpanMqError `SEND_OUTSIDE_TRANSACTION` if a transaction's function is calling. */
-export function refuseInTransaction(destination: string): void {
+export function refuseInTransaction(destination: string, call: keyof typeof refusals): void {
   const transaction = scopes.getStore()?.transaction;
   if (!transaction?.isOpen) return;
+  const [functions, advice] = refusals[call];
   transaction.refusal ??= new SpanMqError(
-    `a transaction's function called the imported send, publish or reply for ${destination}, ` +
-      "which would send even if nothing commits: use tx.send or tx.publish, or a connection's " +
-      "send if every attempt must send",
+    `a transaction's function called the imported ${functions} for ${destination}, ` +
+      `which would take effect even if nothing commits: ${advice}`,
     { code: "SEND_OUTSIDE_TRANSACTION" },
   );
   throw transaction.refusal;

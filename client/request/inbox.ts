@@ -1,3 +1,4 @@
+import { isAccessDenied } from "../../aws/errors.ts";
 import { connectionRows } from "../../core/broker/state/rows.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import {
@@ -46,6 +47,7 @@ export class Inbox {
   readonly #context: ConnectionContext;
   readonly #ensureLease: () => Promise<void>;
   readonly #listeners = new Map<string, InboxListener>();
+  readonly #denialListeners = new Map<string, (denial: Error) => void>();
   readonly #polls = new TaskSet();
   readonly #closed = createSharedController();
   readonly #history: PollHistory = { lastPollAt: undefined, lastError: undefined };
@@ -62,14 +64,23 @@ export class Inbox {
     );
   }
 
-  /** Creates a temporary destination, and returns its name once messages can reach it. */
-  async add(kind: TemporaryKind, listener: InboxListener): Promise<string> {
+  /**
+   * Creates a temporary destination, and returns its name once messages can reach it.
+   *
+   * @param onDenied Runs if the role may not read the inbox.
+   */
+  async add(
+    kind: TemporaryKind,
+    listener: InboxListener,
+    onDenied?: (denial: Error) => void,
+  ): Promise<string> {
     await this.#ensureLease();
     this.#closed.signal.throwIfAborted();
     this.#createdCount += 1;
     const owner = { broker: this.#context.config.broker, connection: this.#context.id };
     const name = toDestinationKey(buildTemporaryDestination(kind, owner, this.#createdCount));
     this.#listeners.set(name, listener);
+    if (onDenied) this.#denialListeners.set(name, onDenied);
     clearTimeout(this.#lingerTimer);
     this.#polling ??= this.#startPolling();
     return name;
@@ -82,6 +93,7 @@ export class Inbox {
   }
 
   remove(name: string): void {
+    this.#denialListeners.delete(name);
     if (this.#listeners.delete(name) && this.#listeners.size === 0)
       this.#lingerTimer = setTimeout(() => this.#stopPolling(), pollLingerMs).unref();
   }
@@ -126,7 +138,12 @@ export class Inbox {
         known: new KnownMessages(),
         handle: async (record, { wasAcknowledged }) =>
           wasAcknowledged ? "acknowledge" : this.#handleRecord(record),
-        onProblem,
+        onProblem: (problem) => {
+          onProblem(problem);
+          if ((problem as SpanMqError).code !== "RECEIVE_FAILED" || !isAccessDenied(problem))
+            return;
+          for (const onDenied of this.#denialListeners.values()) onDenied(problem);
+        },
         // The next poll repeats a failed read, and `onMissing` reports one that keeps failing.
         onNotFound: async () =>
           this.#followInbox(await readConnection(this.#context).catch(() => undefined)),

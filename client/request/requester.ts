@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { isAccessDenied } from "../../aws/errors.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { getMaxBatchingSeconds } from "../../core/config/timing.ts";
 import { toDestination, toDestinationKey } from "../../core/destination/destination.ts";
@@ -125,6 +126,10 @@ export class Requester {
     };
     try {
       return await sendUnlessAborted(sendAndWait, signal);
+    } catch (error) {
+      // A reply queue that the caller names needs `grantConsume` instead.
+      const lacksGrant = isAccessDenied(error) && options.replyTo === undefined;
+      throw lacksGrant ? requestDeniedError(request, error) : error;
     } finally {
       clearTimeout(timer);
       this.#pending.delete(request);
@@ -171,13 +176,31 @@ export class Requester {
   }
 }
 
-async function createReplyQueue(inbox: Inbox, { resolve, ended }: ReplyWaiter): Promise<string> {
-  const name = await inbox.add("temp-queue", async (message, { receiveCount }) => {
-    resolve(toReceivedMessage(message, receiveCount));
-    return "acknowledge";
-  });
+async function createReplyQueue(
+  inbox: Inbox,
+  { resolve, reject, ended }: PendingRequest,
+): Promise<string> {
+  const name = await inbox.add(
+    "temp-queue",
+    async (message, { receiveCount }) => {
+      resolve(toReceivedMessage(message, receiveCount));
+      return "acknowledge";
+    },
+    reject,
+  );
   onAbort(ended, () => inbox.remove(name));
   return name;
+}
+
+function requestDeniedError(
+  { destination, attempt }: RequestProgress,
+  cause: unknown,
+): SpanMqError {
+  return new SpanMqError(
+    `this role may not send a request to ${destination} and read its reply: give it grantRequest ` +
+      `for that destination${attempt ? ". The request may still be processed" : ""}`,
+    { code: "ACCESS_DENIED", cause },
+  );
 }
 
 /** Explains a missing reply: whether the request was sent, and which brokers cannot answer it. */

@@ -2,12 +2,14 @@ import middy from "@middy/core";
 import { expect, onTestFinished, test } from "vitest";
 import * as z from "zod";
 import {
+  cancelScheduled,
   createBatchHandler,
   createHandler,
   defineQueue,
   defineTopic,
   publish,
   reply,
+  request,
   send,
   transact,
   transactional,
@@ -41,6 +43,30 @@ test("shows what a function of any event sent and returned", async () => {
   const result = await invokeHandler(() => publish(paid, order, { delayMs: 1_000 }), undefined);
   expect(result.sent).toMatchObject([{ id: result.response, options: { delayMs: 1_000 } }]);
   await expect(invokeHandler(api, {})).rejects.toThrow("does not match the schema");
+});
+
+test("shows only this invocation's cancellations, even if it did not await them", async () => {
+  const connection = await createFakeConnection();
+  const pay = createHandler(({ text }) => void cancelScheduled(orders, text));
+  for (const id of [crypto.randomUUID(), crypto.randomUUID()]) {
+    const event = createQueueEvent("payments", [{ body: id }]);
+    expect(await invokeHandler(pay, event, { connection })).toEqual({
+      retried: [],
+      deadLetters: [],
+      cancelled: [{ destination: "queue://orders", id }],
+    });
+  }
+});
+
+test("a given fake answers a request, whose definition validates it", async () => {
+  const connection = await createFakeConnection({ onRequest: ({ text }) => `re ${text}` });
+  const ask = async (body: Order) => (await request(orders, body, { timeout: 1_000 })).text;
+  expect(await invokeHandler(ask, order, { connection })).toMatchObject({
+    response: 're {"id":"o-1"}',
+    sent: [{ destination: "queue://orders" }],
+  });
+  await expect(invokeHandler(ask, {}, { connection })).rejects.toThrow("does not match the schema");
+  await expect(invokeHandler(ask, order)).rejects.toThrow("pass onRequest");
 });
 
 test("keeps concurrent and successive invocations apart", async () => {

@@ -11,7 +11,8 @@ export class FakeInbox extends FakeBroker {
   record: object = { leaseUntil: Number.POSITIVE_INFINITY };
   readonly #fieldsByBody = new Map<string, object>();
   readonly #receiveCounts = new Map<string, number>();
-  override readonly connection = this.#connect();
+  readonly inboxContext = this.#createContext();
+  override readonly connection = createConnection(this.inboxContext);
 
   deliver(destination: string, body: string, options: SendOptions = {}): void {
     const message = toProducerMessage(toDestination(destination), body, options, Date.now());
@@ -42,14 +43,11 @@ export class FakeInbox extends FakeBroker {
     return response;
   }
 
-  #connect(): FakeBroker["connection"] {
+  #createContext(): FakeBroker["context"] {
     const read = async () => {
       const last = this.events.findLast((event) => event.event === "connection");
       return last && { value: { ...last.state, ...this.record } };
     };
-    return createConnection({
-      ...this.context,
-      stateStore: { ...this.context.stateStore, read } as never,
-    });
+    return { ...this.context, stateStore: { ...this.context.stateStore, read } as never };
   }
 }

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { runHandler } from "../../../client/handling/closing.ts";
+import { request } from "../../../client/index.ts";
 import { createSqsError } from "../../aws/fixtures.ts";
 import { createRegions, settle } from "../failover/fake-regions.ts";
 import { advance, useFakeClock } from "../fake-broker.ts";
@@ -44,6 +46,34 @@ describe("request", () => {
     expect(broker.events).toMatchObject(
       [false, false, true].map((closed) => ({ state: { inbox: true, closed } })),
     );
+  });
+
+  test.for(["ReceiveMessage", "SendMessage"])(
+    "names grantRequest if %s is denied",
+    async (call) => {
+      const send = broker.send.bind(broker);
+      broker.send = async (command, options) => {
+        if (command.constructor.name.startsWith(call)) throw createSqsError("AccessDenied");
+        return send(command, options);
+      };
+      const start = Date.now();
+      expect(await settle(broker.connection.request("quotes", "a").catch((e) => e))).toMatchObject({
+        code: "ACCESS_DENIED",
+        message: expect.stringMatching(/quotes.*grantRequest/),
+      });
+      expect(Date.now() - start).toBeLessThan(2_000);
+    },
+  );
+
+  test("a worker's handler can import it, and that inbox expires after the worker", async () => {
+    const disconnected = new AbortController();
+    const context = { ...broker.inboxContext, awsOptions: {}, disconnected: disconnected.signal };
+    const reply = runHandler(() => request("quotes", "a"), disconnected.signal, context);
+    await answer("a");
+    expect(await settle(reply)).toMatchObject({ text: "re a" });
+    disconnected.abort();
+    await advance(180_000);
+    expect(broker.events).toHaveLength(1);
   });
 
   test("renews an expired lease before it sends", async () => {

@@ -1,8 +1,10 @@
 import { expect, test, vi } from "vitest";
 import {
+  cancelScheduled,
   createHandler,
   publish,
   reply,
+  request,
   send,
   transact,
   transactional,
@@ -18,12 +20,12 @@ async function invoke(handler: Parameters<typeof invokeHandler>[0]) {
   return { sentCount: sent.length, problems: connection.problems };
 }
 
-const request = { id: "r-1", replyTo: "queue://invoices" };
+const received = { id: "r-1", replyTo: "queue://invoices" };
 
 test.for<[string, () => unknown]>([
   ["send", () => send("invoices", "i-1")],
   ["publish", () => publish("invoices", "i-1")],
-  ["reply", () => reply(request, "i-1")],
+  ["reply", () => reply(received, "i-1")],
   ["send without await", () => void send("invoices", "i-1")],
   ["send with catch", () => send("invoices", "i-1").catch(() => {})],
 ])("the imported %s fails a transaction, which sends nothing", async ([, submit]) => {
@@ -39,6 +41,19 @@ test.for<[string, () => unknown]>([
     code: "SEND_OUTSIDE_TRANSACTION",
     message: expect.stringMatching(/invoices.*tx\.send/),
   });
+});
+
+test.for<[string, () => Promise<unknown>, string]>([
+  ["request", () => request("quotes", "q-1"), "before the transaction"],
+  ["cancelScheduled", () => cancelScheduled("timeouts", crypto.randomUUID()), "after the commit"],
+])("the imported %s fails a transaction, even if it is caught", async ([name, call, advice]) => {
+  const connection = await createFakeConnection({ onRequest: () => "reply" });
+  const handler = () => transact(() => call().catch(() => {}), options);
+  await expect(invokeHandler(handler, {}, { connection })).rejects.toMatchObject({
+    code: "SEND_OUTSIDE_TRANSACTION",
+    message: expect.stringMatching(`imported ${name} .*${advice}`),
+  });
+  expect([connection.sent, connection.cancelled]).toEqual([[], []]);
 });
 
 test("transact throws the refusal", async () => {
