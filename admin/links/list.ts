@@ -1,4 +1,4 @@
-import { linkRows } from "../../core/broker/state/rows.ts";
+import { feedRows, helloRows, linkRows } from "../../core/broker/state/rows.ts";
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import { getBreaker, lanes } from "../../core/link/breaker.ts";
@@ -6,6 +6,12 @@ import { createLinkRecord, isStopped, type LinkRecord } from "../../core/link/li
 import { formatLinkName } from "../../core/link/name.ts";
 import { getPartialInterruption } from "../../core/link/reported-state.ts";
 import { isPeerStalled } from "../../core/link/stall.ts";
+import {
+  countWaitingProbes,
+  getUnansweredProbes,
+  type InboundReading,
+  type UnansweredProbes,
+} from "../../core/link/unanswered-probes.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { isInDowntime } from "../brokers/downtime.ts";
 import { type AdminNetwork, readBrokers } from "../brokers/network.ts";
@@ -25,25 +31,57 @@ export async function listLinks(
   return { items: mergeLinkEnds(items, query, down, unreachable), unreachable };
 }
 
-/** Returns what one broker knows about its links. Only the sending end knows a link's state. */
-export async function readLinkEnds(broker: AdminBroker): Promise<readonly LinkStatus[]> {
+/** What one broker knows about a link. Only the sending end knows its state. */
+interface LinkEnd extends LinkStatus {
+  readonly probes?: UnansweredProbes;
+  readonly reading?: InboundReading;
+}
+
+export async function readLinkEnds(broker: AdminBroker): Promise<readonly LinkEnd[]> {
   const { config, addresses, stateStore } = broker;
   const rows = await linkRows(stateStore).list();
   const connectors = config.connectors.filter(({ from, to }) => [from, to].includes(config.broker));
   return Promise.all(
-    connectors.map(async (connector): Promise<LinkStatus> => {
-      const { link, from, to } = connector;
-      const end = from === config.broker ? "undelivered" : "inbound";
-      const queues = listLinkLanes(connector).flatMap((fifo) => addresses[end](link, fifo) ?? []);
-      const messages = await countMessages(broker, queues);
-      const name = formatLinkName(connector, config.connectors);
-      if (end === "inbound") return { link, name, from, to, state: "unknown", inbound: messages };
+    connectors.map(async (connector): Promise<LinkEnd> => {
+      const { link, from } = connector;
+      if (from !== config.broker) return readReceivingEnd(broker, connector);
+      const record = rows.find(({ id }) => id === link)?.value;
+      const queues = listLinkLanes(connector).flatMap(
+        (fifo) => addresses.undelivered(link, fifo) ?? [],
+      );
       return {
-        ...describeLink(connector, rows.find(({ id }) => id === link)?.value, config.connectors),
-        undelivered: messages,
+        ...describeLink(connector, record, config.connectors),
+        undelivered: await countMessages(broker, queues),
+        ...(record && { probes: getUnansweredProbes(record) }),
       };
     }),
   );
+}
+
+async function readReceivingEnd(
+  broker: AdminBroker,
+  connector: NetworkConnector,
+): Promise<LinkEnd> {
+  const { config, addresses, stateStore } = broker;
+  const { link, from, to } = connector;
+  const readAt = Date.now();
+  const [messages = 0, fifoMessages = 0] = await Promise.all(
+    listLinkLanes(connector).map((fifo) => {
+      const queue = addresses.inbound(link, fifo);
+      return queue ? countMessages(broker, [queue]) : 0;
+    }),
+  );
+  const name = formatLinkName(connector, config.connectors);
+  const end = { link, name, from, to, state: "unknown", inbound: messages + fifoMessages } as const;
+  const queue = addresses.inbound(link, false);
+  if (!queue || messages === 0) return end;
+  // If only control is down, dispatch still takes the probes. It then shows itself by its retries.
+  const [heard, feed] = await Promise.all([
+    helloRows(stateStore).read(link),
+    feedRows(stateStore).read(queue.arn),
+  ]);
+  const consumedUntil = Math.max(heard?.value.hello.counter ?? 0, feed?.value.retryDueAt ?? 0);
+  return { ...end, reading: { messages, readAt, consumedUntil } };
 }
 
 /**
@@ -51,7 +89,7 @@ export async function readLinkEnds(broker: AdminBroker): Promise<readonly LinkSt
  * sender that is down no longer updates the state, and one that works takes minutes to notice.
  */
 export function mergeLinkEnds(
-  ends: readonly LinkStatus[],
+  ends: readonly LinkEnd[],
   { broker }: BrokerFilter,
   down: readonly string[],
   unreachable: readonly UnreachableBroker[],
@@ -59,15 +97,21 @@ export function mergeLinkEnds(
   const failed = new Set([...down, ...unreachable.filter(mayBeOutage).map((each) => each.broker)]);
   const isDoubtful = ({ state, from, to }: LinkStatus) =>
     state === "started" && (failed.has(from) || failed.has(to));
-  const links = new Map<string, LinkStatus>();
+  const links = new Map<string, LinkEnd>();
   for (const end of ends) {
     const other = links.get(end.link);
     links.set(end.link, end.state === "unknown" ? { ...end, ...other } : { ...other, ...end });
   }
   return [...links.values()]
     .filter(({ from }) => broker === undefined || from === broker)
+    .map(withoutProbes)
     .map((link): LinkStatus => (isDoubtful(link) ? { ...link, state: "unknown" } : link))
     .sort((a, b) => a.link.localeCompare(b.link));
+}
+
+function withoutProbes({ probes, reading, ...link }: LinkEnd): LinkStatus {
+  if (!probes || !reading || link.inbound === undefined) return link;
+  return { ...link, inbound: link.inbound - countWaitingProbes(probes, reading) };
 }
 
 export function describeLink(

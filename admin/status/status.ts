@@ -237,6 +237,7 @@ async function readContents(
   const selected = await select(config, candidates);
   const queues = await Promise.all(selected.map((queue) => measureQueue(broker, queue)));
   const health = await checkConsumers(broker, consumers, queues, timeoutMs, listing);
+  const unreadableQueues = queues.filter(({ depth }) => !depth).length;
   const status: BrokerStatus = {
     broker: config.broker,
     region: own.location.region,
@@ -247,6 +248,7 @@ async function readContents(
     unrouted,
     ...((scheduled > 0 || schedule.hasMore) && { scheduled, hasMoreScheduled: schedule.hasMore }),
     unreadQueues: candidates.length - queues.length,
+    ...(unreadableQueues > 0 && { unreadableQueues }),
   };
   return {
     status,

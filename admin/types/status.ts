@@ -191,6 +191,8 @@ export interface BrokerStatus {
   readonly hasMoreScheduled?: boolean;
   /** How many queues `maxQueues` left out. */
   readonly unreadQueues: number;
+  /** How many queues could not be read. `problems` names them. Absent if there are none. */
+  readonly unreadableQueues?: number;
 }
 
 /** One direction of a link. Times are milliseconds since the epoch. */
@@ -218,7 +220,10 @@ export interface LinkStatus {
   readonly answeredAt?: number;
   /** Messages that wait at the sending broker for this link. */
   readonly undelivered?: number;
-  /** Messages that have crossed and that the receiving broker has not routed yet. */
+  /**
+   * Messages that have crossed and that the receiving broker has not routed yet. It can include a
+   * probe of the last minute.
+   */
   readonly inbound?: number;
 }
 

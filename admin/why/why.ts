@@ -41,8 +41,9 @@ export async function explainLiveFlow(
   const peek = request.peek ? await peekMessage(network, request) : {};
   if (peek) return explainFlow("live", request, { message: described, ...peek }, facts);
   throw invalidArgument(
-    `no message is waiting in ${request.destination} at ${request.from}: ` +
-      "ask from the broker that has the backlog (--from), or without peek",
+    `no message could be read from ${request.destination} at ${request.from}. ` +
+      "One may still be unrouted, in a link's queue or at another broker. " +
+      "Ask without --peek, or name that broker with --from",
   );
 }
 

@@ -3,6 +3,7 @@ import type { DestinationKey } from "../destination/destination.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import type { Hello } from "../message/hello.ts";
 import type { Removal } from "./removal.ts";
+import type { UnansweredProbes } from "./unanswered-probes.ts";
 
 /**
  * What a link is doing.
@@ -48,6 +49,8 @@ export interface LinkRecord extends Breaker {
   readonly probedAt: number;
   /** When the last answered probe was sent (not when its reply arrived), or 0 if none was. */
   readonly answeredAt: number;
+  /** Only for counting the link's messages. Routing does not read it. */
+  readonly unanswered?: UnansweredProbes;
   /** The peer's lease lasts at least this long, because this broker itself was down. */
   readonly leaseUntil?: number;
   /** The round-trip time of the last answered probe, in milliseconds. */

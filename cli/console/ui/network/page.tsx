@@ -9,6 +9,7 @@ import {
   formatStandbyState,
   listStandbyNotes,
 } from "../../../../admin/standby/format.ts";
+import { countWaiting, formatWaitingPlaces } from "../../../../admin/status/totals.ts";
 import type { FailoverStatus } from "../../../../admin/types/failover.ts";
 import type { StandbyStatus } from "../../../../admin/types/standby.ts";
 import type { BrokerStatus, NetworkStatus, Problem } from "../../../../admin/types/status.ts";
@@ -84,11 +85,9 @@ function Problems({ status }: { status: NetworkStatus }): VNode {
   );
 }
 
-function Backlogs({
-  status: { backlogs, brokers, unreachable },
-}: {
-  status: NetworkStatus;
-}): VNode {
+function Backlogs({ status }: { status: NetworkStatus }): VNode {
+  const { backlogs, brokers, unreachable } = status;
+  const elsewhere = formatWaitingPlaces(countWaiting(status));
   const unreadQueues = sumBy(brokers, (broker) => broker.unreadQueues);
   return (
     <Card
@@ -100,7 +99,11 @@ function Backlogs({
     >
       <Table
         items={backlogs}
-        empty={describeAbsence("The measured queues are empty", listBrokers(unreachable))}
+        empty={
+          elsewhere
+            ? `Messages have not reached their queues yet: ${elsewhere}.`
+            : describeAbsence("The measured queues are empty", listBrokers(unreachable))
+        }
         columns={{
           Destination: (backlog) => (
             <>

@@ -1,5 +1,10 @@
 import type { ComponentChildren, VNode } from "preact";
 import { listUnconfirmed } from "../../../../admin/outages/health.ts";
+import {
+  countWaiting,
+  formatWaiting,
+  formatWaitingPlaces,
+} from "../../../../admin/status/totals.ts";
 import type { NetworkStatus } from "../../../../admin/types/status.ts";
 import { Sparkline } from "../shared/chart.tsx";
 import { sumBy, type Tone } from "../shared/format.ts";
@@ -8,10 +13,10 @@ import { addRates, formatRate, getProducerRates, type Traffic } from "./rates.ts
 
 export function Totals({ status, traffic }: { status: NetworkStatus; traffic: Traffic }): VNode {
   const all = useSettings().brokers;
-  const { brokers, links, backlogs, deadLetters } = status;
+  const { brokers, links, deadLetters } = status;
   const working = all.length - listUnconfirmed(status).length;
   const started = links.filter(({ state }) => state === "started").length;
-  const isPartial = brokers.some(({ unreadQueues }) => unreadQueues > 0);
+  const waiting = countWaiting(status);
   // A dead-letter queue that holds messages is an error, and one that cannot be read is a warning.
   const hasUnreadDeadLetters = status.problems.some(
     ({ kind, severity }) => kind === "dead-letters" && severity === "warning",
@@ -41,13 +46,9 @@ export function Totals({ status, traffic }: { status: NetworkStatus; traffic: Tr
       <Total label="Routed from producers" {...describeSum(formatRate(rates), traffic)}>
         {rates && <Sparkline values={rates} width={64} height={22} />}
       </Total>
-      <Total
-        label={isPartial ? "Waiting in measured queues" : "Messages waiting"}
-        {...describeSum(
-          sumBy(backlogs, ({ depth }) => depth.waiting),
-          brokers,
-        )}
-      />
+      <Total label="Messages waiting" {...describeSum(formatWaiting(waiting), brokers)}>
+        {waiting.total > waiting.inQueues && <small>{formatWaitingPlaces(waiting)}</small>}
+      </Total>
       <Total
         label={hasUnreadDeadLetters ? "Dead letters in readable queues" : "Dead letters"}
         {...(deadLetters.length > 0 && { tone: "error" })}

@@ -1,0 +1,52 @@
+// Probes wait in a link's inbound queue while the peer is down, and SQS counts them like messages.
+// The sender tallies them, so that an operator's tools can leave them out. Whatever is in doubt
+// counts as a message.
+
+/** The probes that the peer's queue has accepted since the last answered one. */
+export interface UnansweredProbes {
+  /** The link's `answeredAt`. The tally is void once that changes, also under release 0.13. */
+  readonly since: number;
+  /** How many of them SQS's count included when the latest was sent. */
+  readonly counted: number;
+  /** For each of the others, the time from which SQS's count includes it. */
+  readonly countedFrom: readonly number[];
+}
+
+/** What the receiving broker shows of a link's standard inbound queue. */
+export interface InboundReading {
+  /** SQS's count, with the probes. */
+  readonly messages: number;
+  readonly readAt: number;
+  /** The broker may have taken probes from the queue until this time. */
+  readonly consumedUntil: number;
+}
+
+interface ProbedLink {
+  readonly answeredAt: number;
+  readonly unanswered?: UnansweredProbes;
+}
+
+/** Adds a probe that the peer's queue has just accepted. */
+export function tallyProbe(link: ProbedLink, now: number, depthLagMs: number): UnansweredProbes {
+  const tally = getUnansweredProbes(link);
+  return {
+    since: link.answeredAt,
+    counted: countAt(tally, now),
+    countedFrom: [...tally.countedFrom.filter((time) => time > now), now + depthLagMs],
+  };
+}
+
+export function getUnansweredProbes({ answeredAt, unanswered }: ProbedLink): UnansweredProbes {
+  if (unanswered?.since === answeredAt) return unanswered;
+  return { since: answeredAt, counted: 0, countedFrom: [] };
+}
+
+/** Returns how many of the reading's messages are probes, or 0 if some probes have left the queue. */
+export function countWaitingProbes(tally: UnansweredProbes, reading: InboundReading): number {
+  const probes = countAt(tally, reading.readAt);
+  return reading.consumedUntil > tally.since || probes > reading.messages ? 0 : probes;
+}
+
+function countAt({ counted, countedFrom }: UnansweredProbes, now: number): number {
+  return counted + countedFrom.filter((time) => time <= now).length;
+}

@@ -1,0 +1,54 @@
+// The number of waiting messages that `status` and the console show during an outage.
+import { expect, test } from "vitest";
+import { countWaiting, formatWaiting } from "../../admin/status/totals.ts";
+import { formatStatus } from "../../cli/admin/status.ts";
+import { brokerId } from "../../core/ids.ts";
+import { getAddresses, regions } from "../combinations/network.ts";
+import { startPair, synthesisePair } from "../outages/unattended/pair.ts";
+import { minuteMs } from "../support/durations.ts";
+import { sleep } from "../support/virtual-aws/running-clock.ts";
+
+const stacks = synthesisePair({ isAutomatic: false });
+
+/** On AWS's timing, the latest probe is never subtracted, because SQS may not count it yet. */
+const latestProbe = 1;
+
+test.for(["lambda-polling", "lambda-invocations"] as const)(
+  "counts unrouted messages and no earlier probes while %s is down",
+  async (service) => {
+    const { aws, admin, send } = await startPair(stacks);
+    expect(formatWaiting(countWaiting(await admin.status()))).toBe("0");
+    aws.failService(regions.us, service);
+    await send("orders", "sent directly to its queue");
+    await send("exports", "a", "b", "c");
+    await sleep(5 * minuteMs);
+    const status = await admin.status();
+    expect(countWaiting(status)).toMatchObject({ unrouted: 3, inLinks: latestProbe });
+    expect(formatStatus(status, admin, {})).toContain(
+      "Messages waiting: 5 (1 in queues, 3 unrouted, 1 in links)",
+    );
+    expect((await admin.listLinks()).items).toEqual(status.links);
+  },
+);
+
+test("hides no message behind probes that the peer's queue has refused", async () => {
+  const { aws, admin } = await startPair(stacks);
+  const inbound = getAddresses("eu").inboundQueue(brokerId("us"), "us-eu");
+  aws.fail(regions.eu, "error");
+  await sleep(5 * minuteMs);
+  aws.failService(regions.eu, "lambda-polling");
+  const input = { QueueUrl: getAddresses("eu").queueUrl(inbound), MessageBody: "a" };
+  const call = { service: "sqs", region: regions.eu, operation: "SendMessage", input };
+  for (let i = 0; i < 8; i++) aws.perform(call);
+  await sleep(3 * minuteMs);
+  expect(countWaiting(await admin.status()).inLinks).toBe(8 + latestProbe);
+});
+
+test("does not show a broker that it cannot read as empty", async () => {
+  const { aws, admin, send } = await startPair(stacks);
+  aws.fail(regions.eu, "error");
+  expect(formatWaiting(countWaiting(await admin.status()))).toBe("unknown");
+  await send("exports", "a");
+  await sleep(10_000);
+  expect(formatWaiting(countWaiting(await admin.status()))).toBe("at least 1");
+});
