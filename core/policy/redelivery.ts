@@ -13,6 +13,8 @@ export interface RedeliveryPolicy {
   /** Varies each delay at random by up to `collisionAvoidancePercent`. */
   readonly useCollisionAvoidance: boolean;
   readonly collisionAvoidancePercent: number;
+  /** A gateway also retries a message that its client has given up, as `redeliveryPlugin` does. */
+  readonly retryRejected?: boolean;
 }
 
 /** SQS hides a message for at most 12 hours. */

@@ -1,6 +1,9 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { connectStomp } from "../support/stomp-client.ts";
 import recorded from "./joram/results.json" with { type: "json" };
 import { activeMqPolicy } from "./support/activemq-policy.ts";
+import { findFreePort } from "./support/broker.ts";
+import { startJava } from "./support/java.ts";
 import { runJoram } from "./support/joram.ts";
 import {
   startActiveMq,
@@ -56,5 +59,60 @@ test.for(["ActiveMQ", "the gateway"])(
 
     const url = activeMq?.url ?? (await startGateway());
     expect(await client.run("slowSubscriberThrows", url)).toEqual(["first#1", "first#2"]);
+  },
+);
+
+/** Each starts a server that retries a rejected message twice, after a second. */
+const retryingServers = {
+  async ActiveMQ() {
+    const [port, openwirePort] = [await findFreePort(), await findFreePort()];
+    const settings = { port, openwirePort, retries: 2 };
+    const java = await startJava("StompBroker", settings, { project: "stomp" });
+    onTestFinished(() => java.kill());
+    return { stompPort: port, url: `tcp://127.0.0.1:${openwirePort}` };
+  },
+  async "the gateway"() {
+    const redeliveryPolicy = {
+      maximumRedeliveries: 2,
+      useExponentialBackOff: false,
+      retryRejected: true,
+    };
+    const network = await startOneRegion({}, { ...activeMqPolicy, redeliveryPolicy });
+    onTestFinished(() => network.stop());
+    const gateway = await startOpenWireGateway(network, { stompPort: 0 });
+    onTestFinished(() => gateway.close());
+    return { stompPort: Number(gateway.stompPort), url: gateway.openwireUrl ?? "" };
+  },
+};
+
+test.for(Object.entries(retryingServers))(
+  "%s retries the messages that its clients give up",
+  options,
+  async ([, start]) => {
+    const [{ stompPort, url }, client] = await Promise.all([start(), startScenarioRunner(6)]);
+    onTestFinished(() => client.stop());
+    const stomp = await connectStomp(stompPort);
+    onTestFinished(stomp.crash);
+
+    async function nackUntilDead() {
+      const subscription = await stomp.subscribe("/queue/nacked", { ack: "client-individual" });
+      const deadLetters = await stomp.subscribe("/queue/ActiveMQ.DLQ");
+      await stomp.send("/queue/nacked", "poison", { persistent: true });
+      for (const count of [1, 2, 3]) await stomp.nack(await subscription.take(count));
+      await deadLetters.take(1);
+      return subscription.received.map(({ headers }) => headers.redelivered);
+    }
+
+    const results = await Promise.all([
+      nackUntilDead(),
+      client.run("listenerRecovers", url, { limit: 6, failures: 7, count: 1 }),
+      client.run("listenerRecovers", url, { limit: 0, failures: 2, count: 3 }),
+    ]);
+
+    expect(results).toEqual([
+      [undefined, "true", "true"],
+      ["0#2 redelivered"],
+      ["0#3 redelivered", "1#3 redelivered", "2#3 redelivered"],
+    ]);
   },
 );

@@ -9,7 +9,7 @@ export type DeliveryEnding =
   | "postponed"
   /** The application failed it, or was working on it when its connection was lost. */
   | "failed"
-  /** No consumer can process it. */
+  /** The client has given it up. */
   | "refused"
   /** The application may have seen it, but is not known to have failed it. */
   | "unacknowledged"
@@ -50,11 +50,16 @@ interface Judgement {
   readonly next: DeliveryCount;
 }
 
-/** Decides what happens to a message that was not accepted. */
+/**
+ * Decides what happens to a message that was not accepted.
+ *
+ * @param retriesRejected The destination's redelivery policy has `retryRejected`.
+ */
 export function judgeDelivery(
   ending: Exclude<DeliveryEnding, "accepted">,
   count: DeliveryCount,
   rejection?: Rejection,
+  retriesRejected = false,
 ): Judgement {
   const { deliveryCount, isOwedDelivery = false } = count;
   switch (ending) {
@@ -68,7 +73,7 @@ export function judgeDelivery(
         next: { deliveryCount: deliveryCount + 1, isGuess: false, isOwedDelivery },
       };
     case "refused":
-      return judgeRefusal(count, rejection);
+      return retriesRejected ? judgeRetry(count, rejection) : judgeRefusal(count, rejection);
     case "unacknowledged":
       return { action: "offer", next: markRedelivered(count, false) };
     case "interrupted":
@@ -88,6 +93,18 @@ function judgeRefusal(count: DeliveryCount, rejection: Rejection | undefined): J
   if (!isTooSoon) return { action: "dead-letter", next: count };
   const deliveryCount = isUnseen ? count.deliveryCount - 1 : (rejection?.maxDeliveryCount ?? 1);
   return { action: "offer", next: { deliveryCount, isGuess: false } };
+}
+
+/**
+ * A refusal is a failure like any other, unless the application has not seen this delivery. The
+ * message then needs a count that its client allows, or it would use up its retries unseen.
+ */
+function judgeRetry(count: DeliveryCount, rejection: Rejection | undefined): Judgement {
+  const { deliveryCount } = count;
+  if (rejection?.limit === "on-arrival" && deliveryCount > 1)
+    return { action: "offer", next: { deliveryCount: deliveryCount - 1, isGuess: false } };
+  const judgement = judgeRefusal(count, rejection);
+  return judgement.action === "dead-letter" ? judgeDelivery("failed", count) : judgement;
 }
 
 function markRedelivered(count: DeliveryCount, isOwedDelivery: boolean): DeliveryCount {

@@ -6,8 +6,6 @@ import {
   TaskSet,
   waitUntil,
 } from "../../../client/internal.ts";
-import type { BrokerConfig } from "../../../core/config/broker-config.ts";
-import type { Destination } from "../../../core/destination/destination.ts";
 import { isFifo } from "../../../core/destination/fifo.ts";
 import type { Message } from "../../../core/message/message.ts";
 import { isExpired } from "../../../core/routing/expiry.ts";
@@ -25,37 +23,22 @@ import {
 } from "./held-message.ts";
 import { countFitting, type Holding, hasRoom, isFull, toHolding } from "./holding.ts";
 import { type DeliveryEnding, judgeDelivery, type Rejection } from "./outcomes.ts";
+import type { PrefetcherOptions } from "./prefetcher-options.ts";
 import { ProgressTracker } from "./progress-tracker.ts";
 import { type Obstacle, Returns } from "./returns.ts";
 import { Silence } from "./silence.ts";
-import type { StallWatch } from "./stall-watch.ts";
-import { toFailureVerdict, toRejectionVerdict, type Verdict } from "./verdicts.ts";
+import {
+  findRetryPolicy,
+  toFailureVerdict,
+  toRejectionVerdict,
+  toRetryVerdict,
+  type Verdict,
+} from "./verdicts.ts";
 
 /** For each reader: the most credit that is fetched ahead. */
 const maxCredit = 1_000;
 const returnCheckMs = 1_000;
 const offerDelayMs = 1_000;
-
-export interface PrefetcherOptions {
-  readonly isTopic: boolean;
-  /** An inbox is polled whatever the credit, and has no redelivery policy. */
-  readonly isTemporary?: boolean;
-  /** Names a topic subscription in the delivery counts. */
-  readonly subscription?: string;
-  readonly config?: Pick<BrokerConfig, "destinationPolicies">;
-  /** Shared with the other prefetchers of its queue. */
-  readonly competitors?: Competitors | undefined;
-  /** The broker chose the reader for these messages, so other prefetchers' readers get none. */
-  readonly hasPrivateQueue?: boolean;
-  /** Whether the client library hands over only one message of a group at a time. */
-  readonly ordersGroups?: boolean;
-  readonly stalls?: StallWatch | undefined;
-  readonly onNewGroup?: ((destination: Destination) => void) | undefined;
-  /** Called when the last reader has left. */
-  onUnused(): void;
-  /** Called for the first message that no reader has wanted for about a minute. */
-  onStuck?(received: SpanMqMessage): void;
-}
 
 /**
  * Passes the messages of one consumer of the client library to its readers, within their credit. A
@@ -310,17 +293,18 @@ export class Prefetcher implements FlowControl, Owner {
     ending: Exclude<DeliveryEnding, "accepted">,
     rejection?: Rejection,
   ): void {
-    const { action, next } = judgeDelivery(ending, held.count, rejection);
+    const isRetry = ending === "refused" && !!findRetryPolicy(this.#options.config, held.message);
+    const { action, next } = judgeDelivery(ending, held.count, rejection, isRetry);
     held.count = next;
     // Qpid JMS refuses a message that expired in its prefetch buffer.
     if (action === "return" || isExpired(held.message, Date.now())) this.#giveBack(held);
     else if (action === "dead-letter") held.finish(toRejectionVerdict(rejection));
-    else if (action === "fail") this.#fail(held);
+    else if (action === "fail") this.#fail(held, isRetry ? toRetryVerdict(rejection) : undefined);
     else if (action === "offer-later") setTimeout(() => this.#offer(held), offerDelayMs);
     else this.#offer(held);
   }
 
-  #fail(held: HeldMessage): void {
+  #fail(held: HeldMessage, verdict: Verdict): void {
     const { config, isTemporary, isTopic, ordersGroups } = this.#options;
     const { message } = held;
     const failedCount = held.deliveryCount - 1;
@@ -332,7 +316,7 @@ export class Prefetcher implements FlowControl, Owner {
     if (message.groupId && !isTopic && !ordersGroups && !isFifo(message.destination))
       this.#gaps.open(held);
     this.#counts.remember(this.subscription, held.received, held.count);
-    held.finish(toFailureVerdict(message, failedCount, config?.destinationPolicies));
+    held.finish(verdict ?? toFailureVerdict(message, failedCount, config?.destinationPolicies));
   }
 
   /** A postponed message does not count towards the redelivery limit. */

@@ -12,7 +12,7 @@ import { AckWatch } from "./ack-watch.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { formatProducerKey } from "./messages.ts";
 import { RefusedDuplicates } from "./refused-duplicates.ts";
-import { readRejection } from "./rejection.ts";
+import { markRetry, readRejection } from "./rejection.ts";
 import type { Receiver, SessionScope } from "./scope.ts";
 
 type ConsumerInfo = CommandOf<"ConsumerInfo">;
@@ -85,7 +85,12 @@ export class MessageConsumer implements Receiver, ConsumerSink {
   }
 
   encode(message: Message, deliveryCount: number, isFirstOfGroup?: boolean): Buffer {
-    return this.#dispatcher.encode(message, deliveryCount, isFirstOfGroup);
+    const marked = markRetry(
+      this.#session.connection.broker.context.config,
+      message,
+      deliveryCount,
+    );
+    return this.#dispatcher.encode(marked, deliveryCount, isFirstOfGroup);
   }
 
   deliver(frame: Buffer, held: HeldMessage): void {

@@ -1,4 +1,8 @@
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import type { Message } from "../../../core/message/message.ts";
+import { getRedeliveryDelayMs } from "../../../core/policy/redelivery.ts";
 import type { Rejection } from "../../jms/consuming/outcomes.ts";
+import { findRetryPolicy } from "../../jms/consuming/verdicts.ts";
 import { ackTypes, type CommandOf } from "../codec/commands.ts";
 
 /**
@@ -20,4 +24,17 @@ export function readRejection({ ackType, poisonCause }: CommandOf<"MessageAck">)
   const [, redeliveries] = /(?:maximumRedeliveries = |limit: ?)(\d{1,9})/.exec(text) ?? [];
   const maxDeliveryCount = redeliveries ? Number(redeliveries) + 1 : undefined;
   return { name, message, limit: isUnseen ? "on-arrival" : "after-failure", maxDeliveryCount };
+}
+
+/**
+ * Under `retryRejected`, gives a redelivery the property `redeliveryDelay`, as ActiveMQ's plugin
+ * does. Without it, a transacted session refuses a count above its own limit unseen.
+ */
+export function markRetry(config: BrokerConfig, message: Message, deliveryCount: number): Message {
+  const policy = deliveryCount > 1 && findRetryPolicy(config, message);
+  if (!policy) return message;
+  const withoutVariation = 0.5;
+  const value = String(getRedeliveryDelayMs(policy, deliveryCount - 1, withoutVariation));
+  const redeliveryDelay = { type: "long", value } as const;
+  return { ...message, properties: { redeliveryDelay, ...message.properties } };
 }

@@ -1,6 +1,7 @@
 import static jakarta.jms.Session.*;
 
 import jakarta.jms.*;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.TreeSet;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -186,6 +187,27 @@ class RedeliveryScenarios extends Scenario {
       throw new IllegalArgumentException("no such customer");
     });
     observed.add(watchDeadLetters().receive(ARRIVAL_MS).getStringProperty("dlqDeliveryFailureCause"));
+  }
+
+  /** A transacted listener fails the first "failures" deliveries of each of "count" messages. */
+  void listenerRecovers() throws Exception {
+    var session = open(SESSION_TRANSACTED, "redeliveryPolicy.initialRedeliveryDelay=10",
+        "redeliveryPolicy.redeliveryDelay=10", "redeliveryPolicy.maximumRedeliveries=" + request.get("limit"));
+    var tries = new HashMap<String, Integer>();
+    var done = new LinkedBlockingQueue<String>();
+    session.createConsumer(queue()).setMessageListener(message -> attempt(() -> {
+      if (tries.merge(((TextMessage) message).getText(), 1, Integer::sum) <= request.get("failures").asInt()) {
+        session.rollback();
+        return;
+      }
+      session.commit();
+      done.add(describe(message) + (message.getJMSRedelivered() ? " redelivered" : ""));
+    }));
+    var texts = number(request.get("count").asInt());
+    send(queue(), texts);
+    var results = new TreeSet<String>();
+    for (var text : texts) results.add(String.valueOf(take(done)));
+    observed.addAll(results);
   }
 
   /** Each connection prefetches the whole backlog and commits one message, as Spring's can. */

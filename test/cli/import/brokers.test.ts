@@ -167,7 +167,8 @@ test("combines redelivery policies with the closest policy entries", () => {
     </redeliveryPolicyMap></redeliveryPlugin></plugins>
   </broker>`);
   const deadLetterStrategy = { sharedDeadLetterStrategy: { deadLetterQueue: "queue://failed" } };
-  const redeliveryPolicy = { maximumRedeliveries: 2, useExponentialBackOff: false };
+  const ofPlugin = { useExponentialBackOff: false, retryRejected: true };
+  const redeliveryPolicy = { maximumRedeliveries: 2, ...ofPlugin };
   expect(network.brokers.a?.destinationPolicies).toEqual([
     { destination: "queue://orders.>", deadLetterStrategy, redeliveryPolicy },
     { destination: "queue://>", redeliveryPolicy },
@@ -175,7 +176,7 @@ test("combines redelivery policies with the closest policy entries", () => {
     {
       destination: "queue://orders.new",
       deadLetterStrategy,
-      redeliveryPolicy: { backOffMultiplier: 1.5, useExponentialBackOff: false },
+      redeliveryPolicy: { backOffMultiplier: 1.5, ...ofPlugin },
     },
   ]);
 });

@@ -37,14 +37,20 @@ test("uses the client's defaults only outside the redelivery plugin's filters", 
     <redeliveryPolicy queue=">" maximumRedeliveries="2"/>
   </redeliveryPlugin></plugins>`);
   expect(policies).toEqual({
-    "queue://>": { redeliveryPolicy: { maximumRedeliveries: 2, useExponentialBackOff: false } },
+    "queue://>": {
+      redeliveryPolicy: {
+        maximumRedeliveries: 2,
+        useExponentialBackOff: false,
+        retryRejected: true,
+      },
+    },
     "topic://>": clientDefaults,
   });
 });
 
 const toRedeliveryPlugin = (filter: string) =>
   `<redeliveryPlugin><redeliveryPolicy queue="${filter}" maximumRedeliveries="2"/></redeliveryPlugin>`;
-const twoRedeliveries = { redeliveryPolicy: { maximumRedeliveries: 2 } };
+const twoRedeliveries = { redeliveryPolicy: { maximumRedeliveries: 2, retryRejected: true } };
 
 test.for([
   ["orders.eu", { ...individual, ...twoRedeliveries }],
@@ -80,9 +86,18 @@ test("reports an overlap whose policy a wider pattern hides", () => {
   expect(entries).toContain("unsupported redeliveryPolicy: queue://orders.eu.> matches two");
 });
 
-test("says that the redelivery plugin does not retry after a JMS client's own limit", () => {
+test("carries the redelivery plugin", () => {
   const { entries } = importBroker("<plugins><redeliveryPlugin/></plugins>");
-  expect(entries).toMatch(/changed redeliveryPlugin: .*set these retries in the client too/);
+  expect(entries).toContain("carried redeliveryPlugin: its policies get retryRejected");
+});
+
+test("retries rejected messages only by the plugin's own policies", () => {
+  const { policies } = importBroker(`<plugins>${toRedeliveryPlugin("a")}</plugins>
+    <connectionFactory><redeliveryPolicy queue="b" maximumRedeliveries="2"/></connectionFactory>`);
+  expect(policies["queue://a"]).toHaveProperty("redeliveryPolicy.retryRejected", true);
+  expect(policies["queue://b"]).toEqual({
+    redeliveryPolicy: { maximumRedeliveries: 2, useExponentialBackOff: false },
+  });
 });
 
 test.for([

@@ -42,3 +42,17 @@ test.for([
     expect(judgeDelivery("refused", count, rejection)).toEqual({ action, next });
   },
 );
+
+test.for([
+  [undefined, exact(1), "fail", failed(2)],
+  ["after-failure", exact(3), "fail", failed(4)],
+  ["after-failure", owed, "offer", exact(7)],
+  ["on-arrival", exact(3), "offer", exact(2)],
+  ["on-arrival", exact(1), "fail", failed(2)],
+] as const)(
+  "with retryRejected, a refusal (limit: %s) at %j leads to %s",
+  ([limit, count, action, next]) => {
+    const rejection = { message: "no", maxDeliveryCount: 7, ...(limit && { limit }) };
+    expect(judgeDelivery("refused", count, rejection, true)).toEqual({ action, next });
+  },
+);
