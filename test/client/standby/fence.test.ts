@@ -232,6 +232,14 @@ describe("a standby that does not answer after the primary's downtime", () => {
     },
   );
 
+  test("holds no message once its broker has replaced the standby", async () => {
+    const { primary, check } = setUpCutOff();
+    expect(await check()).toEqual(postponed);
+    primary.promote({ from: b, to: a });
+    await advance(2_000);
+    expect(await check()).toBeUndefined();
+  });
+
   test.for([
     ["up", 1_000],
     ["throttled", 1_000],
