@@ -48,6 +48,27 @@ test("a busy topic runs each event once through an end and the move back", async
   expect(await world.compare()).toEqual(once);
 });
 
+test("an early end leaves the subscriber no backlog to wait for until its merge", async () => {
+  const world = await startDurableWorld();
+  const { aws, admin } = world;
+  await world.moveSubscriber();
+  const before = await world.publish("us", "before");
+  aws.fail(regions.us, "error");
+  const promoting = admin.promote(pair);
+  await world.waitForSide("eu", "collecting");
+  aws.restore(regions.us);
+  await world.moveSubscriber("eu");
+  const stop = world.keepBusy("us");
+
+  const ending = admin.endPromotion(pair);
+  await sleep(3 * minuteMs);
+
+  expect(world.readSides().us).toBe("collecting");
+  expect(world.handled).toEqual(expect.arrayContaining(before));
+  await Promise.all([stop(), promoting, ending]);
+  expect(await world.compare()).toEqual(once);
+});
+
 test("a move back names the subscriber that is still connected", async () => {
   const world = await startDurableWorld();
   await world.failOver();
