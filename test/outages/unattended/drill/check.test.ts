@@ -255,6 +255,23 @@ test.for([
 });
 
 test.for([
+  ["can repeat an event from between its runs", 1_500, true, false],
+  ["repeats none from before its first run", 1_290, true, true],
+  ["repeats none from after the second's first minute", 1_670, true, true],
+  ["repeats none if its first run has succeeded", 1_500, false, true],
+] as const)("a move that is run again %s", ([, sentAt, hasFailed, isBroken]) => {
+  const history = createFailover();
+  history.moves.push({ from: 1_300, to: 1_400, ...(hasFailed && { hasFailed }) });
+  history.moves.push({ from: 1_600, to: 1_800 });
+  const runs: Parameters<typeof add>[1] = [
+    ["us", 1_801],
+    ["us", 1_802],
+  ];
+  add(history, runs, { flow: "reports", sentAt, dueAt: sentAt });
+  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+});
+
+test.for([
   ["permit a repeat of a message that one recovers meanwhile", 460, "promoted", false],
   ["permit no repeat of a message that it has not recovered", 460, undefined, true],
   ["permit no repeat of a later recovery", 900, "late", true],

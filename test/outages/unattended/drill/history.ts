@@ -18,6 +18,8 @@ export interface History {
   readonly states: Record<"promoted" | "demoted" | "alarm", Record<Broker, Span[]>>;
   /** When the durable subscriber was connected to each broker. */
   readonly subscribed: Record<Broker, Span[]>;
+  /** Each run of `durable move`. */
+  readonly moves: (Span & { hasFailed?: true })[];
   /** The bodies in both dead-letter queues at the end. */
   readonly deadLetters: string[];
   /** The errors of `status` at the end, and the calls that IAM would have denied. */
@@ -79,6 +81,7 @@ export function createHistory(deployment: Required<Deployment>): History {
     decisions: [],
     states: { promoted: perBroker(), demoted: perBroker(), alarm: perBroker() },
     subscribed: perBroker(),
+    moves: [],
     deadLetters: [],
     errors: [],
     endedAt: Infinity,

@@ -81,14 +81,18 @@ export class DurableSubscriber {
   /** Runs `durable move`. After a failure, `update` runs it again. */
   async #move(now: number): Promise<void> {
     const startedAt = Date.now();
+    const move: History["moves"][number] = { from: now, to: Infinity };
+    this.#history.moves.push(move);
     this.#moveAt = Infinity;
     try {
       await this.#moveBack();
       this.#broker ??= "us";
     } catch (error) {
+      move.hasFailed = true;
       traceEvent(`subscriber: durable move: ${error}`);
     }
-    this.#moveAt = now + (Date.now() - startedAt) / 1_000 + moveRetrySeconds;
+    move.to = now + (Date.now() - startedAt) / 1_000;
+    this.#moveAt = move.to + moveRetrySeconds;
   }
 
   async #start(broker: Broker): Promise<void> {

@@ -40,6 +40,7 @@ const causes: readonly Cause[] = [
   ranWhileBothWerePromoted,
   wasScheduledAcrossBothDirections,
   movedBetweenUnmergedSides,
+  arrivedBetweenRunsOfMove,
 ];
 
 export function checkRepeats(history: History): string[] {
@@ -210,4 +211,23 @@ function movedBetweenUnmergedSides({ history, message, earlier, later }: Repeat)
     hadToMove &&
     !wasMerged
   );
+}
+
+/**
+ * subscriptions.md: a move that is run again "can repeat the events that have arrived between its
+ * first run and a minute into the second".
+ */
+function arrivedBetweenRunsOfMove({
+  history: { moves },
+  message,
+  earlier,
+  later,
+}: Repeat): boolean {
+  const { flow, sentAt } = message;
+  const isAfterStop = (rerun: Span, index: number): boolean => {
+    const stopped = moves[index - 1];
+    return stopped?.hasFailed === true && stopped.from <= sentAt && sentAt <= rerun.from + 60;
+  };
+  const isAtTarget = earlier.broker === "us" && later.broker === "us";
+  return flow === "reports" && isAtTarget && moves.some(isAfterStop);
 }
