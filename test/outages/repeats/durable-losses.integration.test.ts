@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { getAddresses } from "../../combinations/network.ts";
 import { minuteMs } from "../../support/durations.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
-import { durable, reversed, startDurableWorld } from "./durable-world.ts";
+import { durable, getFeedArn, reversed, startDurableWorld } from "./durable-world.ts";
 import { pair, regions } from "./world.ts";
 
 type World = Awaited<ReturnType<typeof startDurableWorld>>;
@@ -61,6 +61,28 @@ test("a move keeps its source while events are parked for the link to it", async
   await admin.moveDurable(back);
   await world.moveSubscriber("us");
   expect(await world.compare()).toEqual(once);
+});
+
+test("a move keeps its source while events for it wait in the peer's feed", async () => {
+  const world = await startAtStandby();
+  const { aws, admin } = world;
+  // The feed serves a stopped link.
+  await admin.stopLink("us:us-eu");
+  await sleep(2 * minuteMs);
+  world.stop("us", ["dispatch"]);
+  await world.publish("us", "fed", 5);
+  expect(aws.cloud.queues.peek(getFeedArn("us"))).toHaveLength(5);
+
+  await expect(admin.moveDurable(back)).rejects.toThrow(
+    "wait for dispatch in spanmq-shop-us-sys-feed",
+  );
+
+  world.resume();
+  await admin.startLink("us:us-eu");
+  await sleep(5 * minuteMs);
+  await admin.moveDurable(back);
+  await world.moveSubscriber("us");
+  expect((await world.compare()).lost).toEqual([]);
 });
 
 test("a link that is never idle does not stop a move", async () => {
