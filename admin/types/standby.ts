@@ -49,25 +49,34 @@ export interface ReplayRequest extends WaitOptions<RecoveryResult> {
   readonly destination: string;
   /** The start of the period to replay. It must be before `until`. */
   readonly since: Date | number;
-  /** The end of that period. @default now */
+  /**
+   * The end of that period.
+   * @default now, or two minutes after the last broker adopted the network subscription
+   */
   readonly until?: Date | number | undefined;
   /** A JMS selector, such as `amount > 1000`. @default every message */
   readonly selector?: string | undefined;
-  /** Another destination that receives the messages instead. */
+  /** Another destination that receives them instead. A subscription's queue obeys its selector. */
   readonly to?: string | undefined;
-  /** A durable subscription that alone receives the topic's messages, at the standby or primary. */
+  /**
+   * The subscription that alone receives the topic's messages: a durable one at the standby or
+   * primary, or else a network subscription.
+   */
   readonly subscription?:
     | { readonly clientID?: string | undefined; readonly subscriptionName: string }
     | undefined;
-  /** The broker whose messages to replay. @default the only one that protects the destination */
+  /**
+   * The broker whose messages to replay.
+   * @default the only one that protects the destination, or all for a network subscription
+   */
   readonly from?: string | undefined;
 }
 
 /** The progress or result of a promotion or replay job. Times are milliseconds since the epoch. */
 export interface RecoveryResult {
-  /** The broker whose messages are recovered. */
+  /** The broker whose messages are recovered. A history lists several, as in `eu, us`. */
   readonly from: string;
-  /** The broker that delivers them. */
+  /** The broker that sends them. A history lists several. */
   readonly broker: string;
   /** How many messages there are to send, in all destinations. */
   readonly total: number;
@@ -78,6 +87,8 @@ export interface RecoveryResult {
   readonly error?: string;
   /** What `since` left out, or why the counts may be too low, or messages may still be queued. */
   readonly warning?: string;
+  /** For a replay: the end of its period. */
+  readonly until?: number;
   /** For a forced promotion: when `from` sent the latest probe that the standby has. */
   readonly lastHeardAt?: number;
   /** For a forced promotion: says what it does not recover, or what `broker` has no consumer for. */

@@ -27,7 +27,7 @@ export interface RecoveryFlags extends AdminFlags, ConfirmFlags {
 const moveStages = ["sending", "arriving", "consuming"];
 
 const countColumns: Columns<RecoveryCount> = {
-  DESTINATION: describeCount,
+  DESTINATION: (count) => `${describeCount(count)}${count.from ? ` at ${count.from}` : ""}`,
   MESSAGES: ({ total }) => total,
   OLDEST: ({ oldestAt }) => oldestAt && formatUtc(oldestAt),
 };

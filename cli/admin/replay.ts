@@ -26,14 +26,19 @@ interface ReplayFlags extends RecoveryFlags {
 
 const help = `
 The standby keeps a protected destination's messages for 15 days, consumed or not. It sends them
-again with their ids, and the network routes them from the standby like new messages.
-Each run delivers them again. An interrupted replay continues without this command.
+again with their ids: to the primary's consumers while it answers and has any, and otherwise to
+its own. Each run delivers them again. An interrupted replay continues without this command.
+
+A network subscription gets every broker's events that match its selector, until two minutes after
+the last broker adopted it. Events in that overlap can arrive twice. Unless you set --until, a
+second run adds only the events that the first left out. A FIFO subscription is refused.
 
 Replayed messages do not expire. Scheduled messages that were not delivered are skipped. A durable
 subscription that only the primary has gets the messages with new ids, and without "recovery".
 
 Examples:
   spanmq replay queue://orders.new --from us --since 2h --dry-run
+  spanmq replay topic://prices --subscription history --since 15d
   spanmq replay topic://prices --from us --since 2026-03-01T09:00Z --until 30m --to queue://rebuild`;
 
 export function addReplayCommand(program: Command): void {
@@ -42,10 +47,13 @@ export function addReplayCommand(program: Command): void {
     .description("deliver the retained messages of a protected queue or topic again")
     .argument("<destination>", "queue://NAME or topic://NAME", parseKey)
     .requiredOption("--since <time>", "an age such as 2h, or a date", parseTime)
-    .option("--until <time>", "an age or a date (default: now)", parseTime)
+    .option("--until <time>", "an age or a date (default: now, or as described below)", parseTime)
     .option("--selector <selector>", "only messages that match this JMS selector")
     .option("--to <destination>", "send them to this queue or topic instead", checkName)
-    .option("--subscription <name>", "send a topic's messages only to this durable subscription")
+    .option(
+      "--subscription <name>",
+      "send a topic's messages only to this network or durable subscription",
+    )
     .option("--client-id <id>", "the client id of that subscription, if it has one")
     .option("--from <broker>", "the broker whose messages to replay, if several have a standby")
     .action(runReplay);
@@ -64,7 +72,7 @@ function checkName(text: string): string {
 }
 
 async function runReplay(destination: string, flags: ReplayFlags): Promise<void> {
-  const { since, until = Date.now(), selector, to, from, clientId: clientID } = flags;
+  const { since, until, selector, to, from, clientId: clientID } = flags;
   const { subscription: subscriptionName } = flags;
   if (clientID !== undefined && subscriptionName === undefined)
     throw new CliError("--client-id needs --subscription.", exitCodes.usage);
@@ -79,8 +87,9 @@ async function runReplay(destination: string, flags: ReplayFlags): Promise<void>
     );
     printCounts(counts, flags);
     if (flags.dryRun) return;
+    request.until = counts.until;
     await confirm(
-      `This sends ${pluralize(counts.total, "message")} to ${target} again, consumed or not.`,
+      `This sends ${pluralize(counts.total, "message")} to ${target}, consumed or not.`,
       flags,
     );
   }

@@ -7,6 +7,8 @@ export interface RecoveryCount {
    * 100, `(others)` stands for the rest.
    */
   readonly subscription?: string;
+  /** For a network subscription's history: the broker whose events these are. */
+  readonly from?: string;
   /** Why the subscription is not recovered or moved. The result's `warning` repeats it. */
   readonly problem?: string;
   /** How many messages there are to send. */

@@ -34,6 +34,7 @@ import {
   routeTopic,
 } from "../../../routing/route.ts";
 import { filterViewForMessage } from "../../../routing/selector-match.ts";
+import { listRoutesToPrimary } from "../../../routing/to-primary.ts";
 import { type Candidate, type DestinationView, hasSharedConsumers } from "../../../routing/view.ts";
 import type { DispatchPorts } from "../../dispatch-ports.ts";
 import {
@@ -170,7 +171,10 @@ function loadGroupOwners(
       context.getPolicy(destination);
     if (!messageGroups || routable.consumerReport) return [];
     const view = context.views.get(toDestinationKey(destination));
-    return view && view.candidates.length > 0 ? [{ routable, view }] : [];
+    if (!view || view.candidates.length === 0) return [];
+    // The primary assigns a replayed message's group.
+    if (listRoutesToPrimary(context.broker, routable.message, view).length > 0) return [];
+    return [{ routable, view }];
   });
 
   function listReceivers({ routable, view }: GroupedMessage): readonly Candidate[] {
@@ -285,7 +289,9 @@ function prepareQueueRoute(
     : [];
   const onward = keepLeastRecentlyVisited(toOwner, message, options.connectors);
   const owner = findExclusiveOwner(onward, areAllExclusive);
-  return { options, matchingView: owner ? { ...matchingView, candidates: [owner] } : matchingView };
+  const preferred = owner ? [owner] : listRoutesToPrimary(context.broker, message, matchingView);
+  const candidates = preferred.length > 0 ? preferred : matchingView.candidates;
+  return { options, matchingView: { ...matchingView, candidates } };
 }
 
 function routeQueueMessage(

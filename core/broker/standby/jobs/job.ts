@@ -106,6 +106,7 @@ export async function flushJournal(
       return false;
     }
   }
+  if (left > 0 && (await mayLackHistory(job))) return false;
   const warning =
     `${left} batches of copies or receipts were still unread. That is normal while ${request.from} is ` +
     "running, or other brokers send to it. Otherwise check the event source mappings of function " +
@@ -115,6 +116,15 @@ export async function flushJournal(
     state: { ...(left > 0 && { warning }), ...job.state, [field]: context.clock() },
   });
   return true;
+}
+
+/** Whether the unread records can hold events of a subscription's history, which would leave a gap. */
+async function mayLackHistory({ context, request, record }: Job): Promise<boolean> {
+  if (request.job === "promote" || !request.history || request.isDryRun) return false;
+  const { stateStore, clock } = context;
+  const { foldedUpTo = 0 } = (await journalRows(stateStore).read(request.from))?.value ?? {};
+  if (foldedUpTo < Math.min(request.until, record.startedAt)) return true;
+  return mayHideRecords(context, request.from, (await readDowntimeEnd(stateStore, clock())) ?? 0);
 }
 
 /** Call it first in a step. Steps are seconds apart, so a gap shows even a brief outage. */

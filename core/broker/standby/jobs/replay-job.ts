@@ -6,9 +6,11 @@ import { isFifoName } from "../../../destination/fifo.ts";
 import { isVerifyDestination } from "../../../destination/verify.ts";
 import { groupBy } from "../../../group-by.ts";
 import type { Message } from "../../../message/message.ts";
+import { withPrimary } from "../../../routing/to-primary.ts";
 import { compileSelector } from "../../../selector/compile.ts";
 import { parseSelector } from "../../../selector/parser/parse.ts";
-import type { JobRequest } from "../../../standby/jobs.ts";
+import { isOwnEvent } from "../../../standby/history.ts";
+import type { ReplayJobRequest } from "../../../standby/job-request.ts";
 import {
   getDestinationKeys,
   getExpiryTime,
@@ -29,12 +31,11 @@ import { sendCopies, sendToSubscription } from "./send.ts";
 
 // The job behind `spanmq replay`.
 
-type ReplayRequest = Exclude<JobRequest, { job: "promote" }>;
-type ReplayJob = Job<ReplayRequest>;
+type ReplayJob = Job<ReplayJobRequest>;
 
 export function findReplayJobRefusal(
   context: StandbyContext,
-  { from, destination, to = destination, selector, since, until }: ReplayRequest,
+  { from, destination, to = destination, selector, since, until }: ReplayJobRequest,
 ): string | undefined {
   const { config } = context.broker;
   const invalid = [destination, to].find((key) => "fault" in parseDestination(key));
@@ -87,7 +88,7 @@ export async function advanceReplayJob(job: ReplayJob): Promise<void> {
     job.updateRecord({ destinations: [count] });
     const isCounted = await visitCopies(job, selection, async (stays) => {
       const matches =
-        selectors.length === 0
+        selectors.length === 0 && !request.history
           ? stays
           : (await readMatches(job, selectors, stays)).map(([stay]) => stay);
       if (matches.length === 0) return;
@@ -147,15 +148,20 @@ async function keepFirstStays(job: ReplayJob, stays: readonly Stay[]): Promise<S
 
 /** A copy that cannot be read counts as a match, so that it is reported. */
 async function readMatches(
-  { context, request: { from } }: ReplayJob,
+  { context, request: { from, history } }: ReplayJob,
   selectors: readonly string[],
   stays: readonly Stay[],
 ): Promise<(readonly [Stay, Message | undefined])[]> {
   const messages = await readMessages(context.objects, from, stays);
   const filters = selectors.map((selector) => compileSelector(selector));
+  const isWanted = (stay: Stay, message: Message): boolean =>
+    filters.every((matches) => matches(message)) &&
+    (!history || isOwnEvent(context.broker.config, message, stay, context.identity.hash));
+  // A scheduled or delayed event that the feed routed after `liveAt` has entered the subscription.
   return stays
+    .filter(({ at }) => at <= (history?.liveAt ?? Infinity))
     .map((stay) => [stay, messages.get(stay)] as const)
-    .filter(([, message]) => !message || filters.every((matches) => matches(message)));
+    .filter(([stay, message]) => !message || isWanted(stay, message));
 }
 
 async function replayCopies(
@@ -180,11 +186,14 @@ async function replayCopies(
 
 /**
  * The dead-letter id lets the message pass each broker's audit once per job, even if it has had
- * several stays. The dead letters of one message remain distinct.
+ * several stays. The dead letters of one message remain distinct. All jobs that fill the time before
+ * a subscription's `liveAt` count as one.
  */
 function toReplayed({ context, request }: ReplayJob, message: Message): Message {
   const { originalDestination, copyMarks: _marks, position: _position, ...rest } = message;
   const deadLetter = (originalDestination && message.burial) ?? "";
+  const run = request.history?.liveAt ?? request.id;
+  const burial = context.identity.hash(`replay|${run}|${deadLetter}`).slice(0, 16);
   return {
     ...rest,
     destination: toDestination(request.to ?? request.destination),
@@ -193,6 +202,6 @@ function toReplayed({ context, request }: ReplayJob, message: Message): Message 
     // A test message that arrived after `spanmq verify` had ended would create its queue again.
     expiration: isVerifyDestination(message.destination) ? request.until : 0,
     recovery: "replayed",
-    burial: context.identity.hash(`replay|${request.id}|${deadLetter}`).slice(0, 16),
+    burial: request.prefersPrimary ? withPrimary(burial, request.from) : burial,
   };
 }

@@ -1,0 +1,178 @@
+import { randomUUID } from "node:crypto";
+import { getQueueEndpoint } from "../../aws/addresses.ts";
+import { invalidArgument, SpanMqError, waitUntil } from "../../client/internal.ts";
+import { toDestinationKey } from "../../core/destination/destination.ts";
+import { isFifo } from "../../core/destination/fifo.ts";
+import { findSubscription, type NetworkSubscription } from "../../core/destination/virtual.ts";
+import { describeFailure } from "../../core/error-text.ts";
+import type { BrokerId } from "../../core/ids.ts";
+import { joinSelectors } from "../../core/selector/join.ts";
+import type { ReplayJobRequest } from "../../core/standby/job-request.ts";
+import type { AdminBroker } from "../brokers/broker.ts";
+import type { AdminNetwork } from "../brokers/network.ts";
+import { countMessages } from "../brokers/queues.ts";
+import type { RecoveryResult, ReplayRequest } from "../types/standby.ts";
+import { formatUtc } from "./format.ts";
+import { runJobs } from "./job.ts";
+import { checkWaitOptions, defaultTimeoutMs } from "./wait.ts";
+
+export interface Journal {
+  readonly primary: BrokerId;
+  readonly standby: BrokerId;
+}
+
+/** Covers dispatch's cached configuration, its running invocations and the publishers' clocks. */
+const overlapMs = 120_000;
+
+/**
+ * Sends a network subscription the events in the journals. By default, it continues until every
+ * broker has been putting new events into the subscription for two minutes.
+ *
+ * Crash window: some standbys may not have their job. A second run repeats the same dead-letter
+ * ids, so the audit drops what the first has sent.
+ */
+export async function replayHistory(
+  network: AdminNetwork,
+  subscription: NetworkSubscription,
+  journals: readonly Journal[],
+  job: Omit<ReplayJobRequest, "id" | "from">,
+  request: ReplayRequest,
+): Promise<RecoveryResult> {
+  const to = toDestinationKey(subscription.queue);
+  checkTarget(subscription, job);
+  const brokers = await openBrokers(network, subscription, journals, request);
+  const times = [...brokers.values()].map(({ record }) => record.adoptedAt?.[to]);
+  const undated = journals.find(({ primary }) => !brokers.get(primary)?.record.adoptedAt?.[to]);
+  const knownTimes = times.filter((time) => time !== undefined);
+  const liveAt = undated ? undefined : Math.max(...knownTimes) + overlapMs;
+  const until = request.until === undefined ? liveAt : job.until;
+  if (until === undefined)
+    throw invalidArgument(
+      `it is unknown when broker ${undated?.primary} adopted ${to}, because 0.13 deployed it or ` +
+        "the broker does not answer: set --until (until in the API) to at least two minutes " +
+        "after the last deployment that added it",
+    );
+  if (job.since >= until)
+    throw invalidArgument(
+      `${to} has had every event since ${formatUtc(until)}: choose an earlier --since, or set ` +
+        "--until to deliver its events again",
+    );
+  if (!job.isDryRun) await waitForCopies(journals, brokers, until === liveAt ? until : 0, request);
+
+  const selector = joinSelectors(job.selector, subscription.selector);
+  const history = until === liveAt ? { liveAt } : {};
+  const jobs = journals.map(({ primary, standby }) => {
+    const own = { id: randomUUID(), from: primary, to, until, history };
+    const route = brokers.has(primary) && ({ prefersPrimary: true } as const);
+    const sent = { ...job, ...own, ...route, ...(selector && { selector }) };
+    return [brokers.get(standby) as AdminBroker, sent] as const;
+  });
+  const result = await runJobs(jobs, request);
+  const firstAt = undated ? 0 : Math.min(...knownTimes);
+  const start = undated ? "the subscription's deployment" : formatUtc(firstAt);
+  const warnings = [
+    result.warning,
+    until > firstAt && `events from ${start} until ${formatUtc(until)} can arrive twice`,
+    liveAt &&
+      until < liveAt &&
+      `events from ${formatUtc(until)} until ${formatUtc(liveAt)} can be missing`,
+    until === liveAt && "events that an earlier run without --until has sent are dropped",
+    ...journals.map(({ primary }) => !brokers.has(primary) && describeSilentPrimary(primary)),
+  ];
+  return { ...result, until, warning: warnings.filter(Boolean).join("\n") };
+}
+
+export function describeSilentPrimary(primary: BrokerId): string {
+  return (
+    `broker ${primary} does not answer, so its standby's consumers get the messages. ` +
+    "A transactional handler with a table in each region commits them again"
+  );
+}
+
+export function refuse(why: string): SpanMqError {
+  return new SpanMqError(why, { code: "RECOVERY_REFUSED" });
+}
+
+function checkTarget(
+  { topic, queue }: NetworkSubscription,
+  { destination }: Pick<ReplayJobRequest, "destination">,
+): void {
+  if (toDestinationKey(topic) !== destination)
+    throw refuse(`subscription ${queue.name} is on ${toDestinationKey(topic)}, not ${destination}`);
+  if (isFifo(queue))
+    throw refuse(
+      `subscription ${queue.name} is FIFO, and its history would arrive among its live events, ` +
+        "out of order: replay --to another FIFO queue, and consume that one first",
+    );
+}
+
+/** Opens the journals' brokers. With `from`, the result lacks a primary that does not answer. */
+async function openBrokers(
+  network: AdminNetwork,
+  subscription: NetworkSubscription,
+  journals: readonly Journal[],
+  { from }: ReplayRequest,
+): Promise<ReadonlyMap<BrokerId, AdminBroker>> {
+  const brokers = new Map<BrokerId, AdminBroker>();
+  async function open(name: BrokerId): Promise<void> {
+    const kept = journals.find(({ standby }) => standby === name);
+    const broker = await network.open(name).catch((cause: unknown) => {
+      if (name === from) return undefined;
+      const role = kept ? `, which keeps the events of ${kept.primary}` : "";
+      const text = `cannot read broker ${name}${role} (${describeFailure(cause)}): ${partAdvice}`;
+      throw new SpanMqError(text, { code: "BROKER_UNAVAILABLE", cause });
+    });
+    if (!broker) return;
+    const { queue, topic, selector } = subscription;
+    const own = findSubscription(broker.config, queue);
+    if (own?.topic.name !== topic.name || own.selector !== selector)
+      throw refuse(
+        `broker ${name} ${own ? "has another topic or selector for" : "lacks"} subscription ` +
+          `${queue.name}: deploy every broker from one network file`,
+      );
+    // 0.13 ignores `history`, and would send the events that crossed a link twice.
+    if (kept && (broker.record.upgrade?.to ?? 0) < 14)
+      throw refuse(`broker ${name} cannot replay a history before 0.14: finish its upgrade`);
+    brokers.set(name, broker);
+  }
+  const names = new Set(journals.flatMap(({ primary, standby }) => [primary, standby]));
+  await Promise.all([...names].map(open));
+  return brokers;
+}
+
+export const partAdvice = "to replay only one broker's events, name it in --from (from in the API)";
+
+/** Waits until the period is over, and no primary still has copies that its standby lacks. */
+async function waitForCopies(
+  journals: readonly Journal[],
+  brokers: ReadonlyMap<BrokerId, AdminBroker>,
+  endsAt: number,
+  { timeoutMs = defaultTimeoutMs, signal, onProgress }: ReplayRequest,
+): Promise<void> {
+  const deadline = Math.max(Date.now(), endsAt) + timeoutMs;
+  for (const { primary, standby } of journals) {
+    const broker = brokers.get(primary);
+    if (!broker) continue;
+    const { own } = broker.addresses;
+    const pending = getQueueEndpoint(own, own.pendingCopiesQueue);
+    await waitUntil(async () => {
+      checkWaitOptions({ signal });
+      const isOver = Date.now() >= endsAt;
+      if (isOver && (await countMessages(broker, [pending])) === 0) return true;
+      const waitingFor = isOver
+        ? `broker ${primary} to send its pending copies`
+        : `${formatUtc(endsAt)}, two minutes after the last broker adopted the subscription`;
+      if (Date.now() >= deadline)
+        throw refuse(`waited for ${waitingFor}, so events would be missing: run "spanmq status"`);
+      onProgress?.({
+        from: primary,
+        broker: standby,
+        total: 0,
+        sent: 0,
+        destinations: [],
+        waitingFor,
+      });
+      return false;
+    });
+  }
+}
