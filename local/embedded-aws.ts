@@ -3,6 +3,7 @@ import { type EmulatorOptions, startEmulators } from "./emulators.ts";
 import { type Clients, clientsFor, destroyClients, type Endpoints } from "./http/endpoints.ts";
 import { createEventSources, type EventSources } from "./lambda/event-sources.ts";
 import { createLocalFunctions, type Functions } from "./lambda/functions.ts";
+import type { StoredQueue } from "./messaging/stored-messages.ts";
 import type { Operations } from "./services/other-services.ts";
 import { startServices } from "./services/server.ts";
 
@@ -15,6 +16,7 @@ export interface EmbeddedAws {
   /** Returns a region's SDK clients. `stop` destroys them. */
   clientsFor(region: string): Clients;
   createBucket(name: string, region?: string): void;
+  listStandardQueues(): StoredQueue[];
   /** Waits for running functions, then closes every socket. */
   stop(): Promise<void>;
 }
@@ -58,6 +60,7 @@ export async function startAws(
     functions,
     eventSources: sources,
     createBucket: emulators.createBucket,
+    listStandardQueues: emulators.listStandardQueues,
     clientsFor(region) {
       const regionalClients = clients.get(region) ?? clientsFor(endpoints, region);
       clients.set(region, regionalClients);

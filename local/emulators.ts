@@ -16,6 +16,7 @@ import { publishQueueMetrics } from "./messaging/queue-metrics.ts";
 import { resolveQueuesByRegion, returnReachableQueueUrls } from "./messaging/queue-urls.ts";
 import { makeQueuesRealistic } from "./messaging/realistic.ts";
 import { reportFunctionSenders } from "./messaging/senders.ts";
+import type { StoredQueue } from "./messaging/stored-messages.ts";
 import { createStores } from "./messaging/stores.ts";
 import { supportTraceHeaders } from "./messaging/trace-headers.ts";
 import { validateMessages } from "./messaging/validation.ts";
@@ -28,6 +29,7 @@ export interface Emulators {
   createBucket(name: string, region?: string): void;
   /** Calls `listener` for each queue every few seconds, until the result is called. */
   publishMetrics(listener: (queueName: string, values: Record<string, number>) => void): () => void;
+  listStandardQueues(): StoredQueue[];
   stop(): Promise<void>;
 }
 
@@ -98,6 +100,7 @@ export async function startEmulators({
         if (region) bucketRegions.set(name, region);
       },
       publishMetrics: (listener) => publishQueueMetrics(stores.sqsStore, listener),
+      listStandardQueues: () => [...stores.sqsStore.allQueues()].filter((each) => !each.isFifo()),
       async stop() {
         stopSampling?.();
         await Promise.all([fauxqs.close(), close(database)]);

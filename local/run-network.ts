@@ -18,9 +18,11 @@ import { Warnings } from "./output/warnings.ts";
 import { waitForRouting } from "./readiness.ts";
 import { type Runtime, startRuntime } from "./runtime.ts";
 import type { Operations } from "./services/other-services.ts";
+import { SkippedTime } from "./skipped-time.ts";
 import { createStandIns } from "./stand-ins.ts";
 import { addOnceTables, createTable } from "./tables.ts";
 import type { Stack } from "./template/template.ts";
+import type { LocalBroker } from "./waiting-messages.ts";
 
 /** The result of synthesising a network file or a CDK app. */
 interface NetworkPlan {
@@ -69,7 +71,7 @@ export async function runNetwork(
   const brokersByStack = new Map(
     network.brokers.map(({ id }) => [stackName(network.network, id), id]),
   );
-  const { outages, warmUp, ...runtime } = await startRuntime(stacks, {
+  const { outages, warmUp, listStandardQueues, ...runtime } = await startRuntime(stacks, {
     ...options,
     globalTables: plan.globalTables,
     operations: plan.operations,
@@ -101,7 +103,9 @@ export async function runNetwork(
       return host.stop();
     });
   };
-  const stores = [network, ...otherNetworks].flatMap((each) => openStateStores(each, runtime));
+  const brokers = [network, ...otherNetworks].flatMap((each) => openBrokers(each, runtime));
+  const stores = brokers.map(({ stateStore }) => stateStore);
+  const skippedTime = new SkippedTime(brokers, outages, listStandardQueues);
   let gateways: LocalGateways | undefined;
   let sweptRegions: readonly string[] = [];
   try {
@@ -139,13 +143,14 @@ export async function runNetwork(
   async function stop(): Promise<void> {
     // A sweep that hangs in a drill ends when the runtime closes its sockets.
     const sweepStopped = sweep?.stop();
+    const skipsStopped = skippedTime.stop();
     await closeConnections();
     try {
       await gateways?.stop();
     } finally {
       await stopRuntime();
     }
-    await sweepStopped;
+    await Promise.all([sweepStopped, skipsStopped]);
   }
   return {
     ...runtime,
@@ -161,6 +166,7 @@ export async function runNetwork(
       await runtime.tickNow(stackName(network.network, broker));
       await sweep?.sweepNow(broker);
     },
+    skipTime: (durationMs) => skippedTime.skip(durationMs),
     waitForRouting: (timeoutMs = 30_000) => waitForRouting(stores, timeoutMs),
   };
 }
@@ -183,17 +189,16 @@ export function createFunctionRunner(
   return { host, deliveries, warnings };
 }
 
-function openStateStores(
+function openBrokers(
   { network, brokers }: Network,
   runtime: Pick<Runtime, "clientsFor">,
-): StateStore[] {
-  return brokers.map((broker) =>
-    createDynamoStateStore({
-      dynamo: runtime.clientsFor(broker.region).dynamodb,
-      table: getBrokerAddresses(network, broker, sha256).stateTable,
-      now: Date.now,
-    }),
-  );
+): LocalBroker[] {
+  return brokers.map((broker) => {
+    const clients = runtime.clientsFor(broker.region);
+    const { prefix, stateTable: table } = getBrokerAddresses(network, broker, sha256);
+    const stateStore = createDynamoStateStore({ dynamo: clients.dynamodb, table, now: Date.now });
+    return { region: broker.region, prefix, stateStore, clients };
+  });
 }
 
 /** A broker notices its own downtime only after its first tick, and a drill often starts sooner. */

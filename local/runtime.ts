@@ -4,6 +4,7 @@ import { type EndpointInterceptor, startAws } from "./embedded-aws.ts";
 import { type Clients, type Endpoints, environmentFor } from "./http/endpoints.ts";
 import type { Environment, Failure } from "./lambda/functions.ts";
 import { loadHandler } from "./load-handler.ts";
+import type { StoredQueue } from "./messaging/stored-messages.ts";
 import type { HandlerModule } from "./resources/resource-type.ts";
 import { type RunningStack, startStack } from "./running-stack.ts";
 import type { Operations } from "./services/other-services.ts";
@@ -55,6 +56,8 @@ export interface Runtime {
   stop(): Promise<void>;
   /** The state of drills. */
   readonly outages: Outages;
+  /** Returns the standard queues of every region, with their messages. */
+  listStandardQueues(): StoredQueue[];
   /** Starts an instance of a function now, and rejects if that fails. */
   warmUp(functionArn: string): Promise<void>;
 }
@@ -91,6 +94,7 @@ export async function startRuntime(
   return {
     endpoints: aws.endpoints,
     outages: aws.outages,
+    listStandardQueues: aws.listStandardQueues,
     warmUp: aws.functions.warmUp,
     clientsFor: aws.clientsFor,
     environmentFor: (region) => ({

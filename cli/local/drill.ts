@@ -3,21 +3,27 @@ import { createInterface } from "node:readline";
 import { describeFailure } from "../../core/error-text.ts";
 import type { Drill } from "../../local/drills/drill.ts";
 import type { OutageService } from "../../local/drills/outages.ts";
-import type { LocalApp } from "../../local/network-api.ts";
+import type { LocalApp, LocalNetwork } from "../../local/network-api.ts";
+import { parseLongDurationMs } from "../terminal/arguments.ts";
 import { escapeLine, printStatus } from "../terminal/output.ts";
 import { invokeUsage, runInvokeCommand } from "./invoke.ts";
 
-const usage = 'Type "fail BROKER [SERVICE] [hang]" or "restore BROKER [SERVICE]".';
+const usage = 'Type "fail BROKER [SERVICE] [hang]", "restore BROKER [SERVICE]" or "skip DURATION".';
 
 /** Runs each line of standard input as a command. The end of the input changes nothing. */
-export function readDrillCommands(drill: Drill, invoke?: LocalApp["invoke"]): { stop(): void } {
+export function readDrillCommands(
+  network: LocalNetwork,
+  invoke?: LocalApp["invoke"],
+): { stop(): void } {
   const lines = createInterface({ input: process.stdin, terminal: false });
+  async function run(line: string): Promise<string> {
+    if (invoke && /^\s*invoke(\s|$)/.test(line)) return runInvokeCommand(invoke, line);
+    if (/^\s*skip(\s|$)/.test(line)) return runSkipCommand(network, line);
+    return runDrillCommand(network, line);
+  }
   lines.on("line", async (line) => {
     if (!line.trim()) return;
-    const reply =
-      invoke && /^\s*invoke(\s|$)/.test(line)
-        ? await runInvokeCommand(invoke, line)
-        : runDrillCommand(drill, line);
+    const reply = await run(line);
     printStatus(escapeLine(invoke && reply === usage ? `${usage} ${invokeUsage}` : reply));
   });
   lines.on("error", () => lines.close());
@@ -49,6 +55,20 @@ export function runDrillCommand(drill: Drill, line: string): string {
     return `error: ${describeFailure(error)}`;
   }
   return `${verb === "fail" ? "Failed" : "Restored"} ${subject}.`;
+}
+
+/** Runs a line such as "skip 30m", and returns what happened or what is wrong with it. */
+export async function runSkipCommand(
+  network: Pick<LocalNetwork, "skipTime">,
+  line: string,
+): Promise<string> {
+  const duration = line.replace("skip", "").trim();
+  try {
+    await network.skipTime(parseLongDurationMs(duration));
+  } catch (error) {
+    return `error: ${describeFailure(error)}`;
+  }
+  return `Skipped ${duration} for the scheduled messages.`;
 }
 
 /** `ps` marks a foreground process with "+". Without `ps`, assume the foreground. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runDrillCommand } from "../../cli/local/drill.ts";
+import { runDrillCommand, runSkipCommand } from "../../cli/local/drill.ts";
 import { createDrill } from "../../local/drills/drill.ts";
 import { Outages, outageServices } from "../../local/drills/outages.ts";
 
@@ -36,4 +36,17 @@ test.for([
   ["fail us ec2", 'Unknown service "ec2". Use one of: sqs, sns, dynamodb, lambda, s3, ssm.'],
 ])("explains %j and fails nothing", ([line = "", expected = ""]) => {
   expect(run(line)).toMatchObject({ reply: expect.stringContaining(expected), failed: [] });
+});
+
+test.for([
+  ["skip 30m", "Skipped 30m for the scheduled messages.", [1_800_000]],
+  [" skip  90d ", "Skipped 90d for the scheduled messages.", [7_776_000_000]],
+  ["skip", "error: Use a duration with its unit", []],
+  ["skip 30", "error: Use a duration with its unit", []],
+  ["skip -1m", "error: Use a duration with its unit", []],
+] as const)("answers %j", async ([line, reply, expected]) => {
+  const skipped: number[] = [];
+  const network = { skipTime: async (durationMs: number) => void skipped.push(durationMs) };
+  expect(await runSkipCommand(network, line)).toContain(reply);
+  expect(skipped).toEqual(expected);
 });

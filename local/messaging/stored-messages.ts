@@ -1,0 +1,26 @@
+/** A message inside the SQS emulator (fauxqs). A change to it takes effect in its queue. */
+export interface StoredMessage {
+  readonly messageAttributes: Record<string, { DataType: string; StringValue?: string }>;
+  readonly sentTimestamp: number;
+  readonly approximateReceiveCount: number;
+  delayUntil?: number;
+}
+
+/** A standard queue of the emulator, for reading messages that no SQS call returns. */
+export interface StoredQueue {
+  readonly name: string;
+  readonly messages: readonly StoredMessage[];
+  readonly delayedMessages: readonly StoredMessage[];
+  readonly inflightMessages: ReadonlyMap<string, { readonly message: StoredMessage }>;
+  processTimers(): void;
+}
+
+/** Lists the messages that a receiver has or can get. */
+export function listUndelayed({ messages, inflightMessages }: StoredQueue): StoredMessage[] {
+  return [...messages, ...[...inflightMessages.values()].map(({ message }) => message)];
+}
+
+export function endDelay(queue: StoredQueue, message: StoredMessage): void {
+  message.delayUntil = 0;
+  queue.processTimers();
+}

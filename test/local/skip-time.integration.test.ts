@@ -1,0 +1,138 @@
+// The tests share one network, and the last one loses a region.
+import { ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { connectAdmin } from "../../admin/index.ts";
+import { countQueueMessages } from "../../aws/sqs/depths.ts";
+import type { Client } from "../../client/index.ts";
+import { type LocalNetwork, startNetwork } from "../../local/network.ts";
+import { minuteMs } from "../support/durations.ts";
+import { eventually, longWait } from "../support/eventually.ts";
+import { queueUrl } from "../support/queue-url.ts";
+
+const regions = { us: "us-east-1", eu: "eu-west-1" };
+const queue = "queue://timeouts";
+const after = (minutes: number) => ({ delayMs: minutes * minuteMs });
+
+let network: LocalNetwork;
+let us: Client;
+let eu: Client;
+let received: string[] = [];
+
+beforeAll(async () => {
+  const destinationPolicies = ["queue://>", "topic://>"].map((destination) => ({
+    destination,
+    standby: "eu",
+  }));
+  network = await startNetwork(
+    {
+      network: "skip",
+      defaults: { queues: ["timeouts", "plain"], topics: ["sales"] },
+      subscriptions: { mail: { topic: "sales" } },
+      brokers: { us: { region: regions.us, destinationPolicies }, eu: { region: regions.eu } },
+      links: ["us <-> eu"],
+    },
+    { subscriptionGraceSeconds: 0 },
+  );
+  await network.waitForRouting();
+  [us, eu] = [await network.connect("us"), await network.connect("eu")];
+  for (const name of [queue, "queue://mail"])
+    await eu.consume(name, async ({ text }) => {
+      if (text === "first") await eu.send(queue, "follow-up", after(5));
+      received.push(text);
+    });
+  await us.send(queue, "ready");
+  await us.publish("sales", "ready");
+  await vi.waitFor(() => expect(received).toHaveLength(2), longWait);
+}, 120_000);
+afterAll(() => network.stop());
+beforeEach(() => {
+  received = [];
+});
+
+/** Returns what the consumers have received since the last call, once their queues are empty. */
+async function skip(minutes: number): Promise<string[]> {
+  await network.skipTime(minutes * minuteMs);
+  const { sqs } = network.clientsFor(regions.eu);
+  for (const name of ["timeouts", "mail"])
+    await eventually(() => countQueueMessages(sqs, queueUrl(`spanmq-skip-eu-q-${name}`))).toBe(0);
+  return received.splice(0);
+}
+
+/** Does not wait, so it finds only the messages that are already in the queue. */
+async function receivePlain(): Promise<(string | undefined)[]> {
+  const input = { QueueUrl: queueUrl("spanmq-skip-eu-q-plain"), MaxNumberOfMessages: 10 };
+  const { sqs } = network.clientsFor(regions.eu);
+  const { Messages = [] } = await sqs.send(
+    new ReceiveMessageCommand({ ...input, WaitTimeSeconds: 0, VisibilityTimeout: 3_600 }),
+  );
+  return Messages.map(({ Body }) => Body);
+}
+
+test("has dispatched short, long and SQS's delays in order when it resolves", async () => {
+  await eu.send("queue://plain", "30", after(30));
+  await eu.send("queue://plain", "10", after(10));
+  await eu.send("queue://plain", "20", { deliverAt: Date.now() + 20 * minuteMs });
+  const delayed = { QueueUrl: queueUrl("spanmq-skip-eu-q-plain"), MessageBody: "12" };
+  const { sqs } = network.clientsFor(regions.eu);
+  await sqs.send(new SendMessageCommand({ ...delayed, DelaySeconds: 720 }));
+  await eu.send("queue://plain", "1", after(1));
+  await network.skipTime(30 * minuteMs);
+  expect(await receivePlain()).toEqual(["1", "10", "12", "20", "30"]);
+});
+
+test("orders several brokers' messages, and neither revives nor expires one", async () => {
+  await us.send(queue, "third", { ...after(40), timeToLive: 41 * minuteMs });
+  await eu.send(queue, "second", after(20));
+  await us.publish("sales", "event", after(3));
+  for (const minutes of [2, 30])
+    await us.cancelScheduled(queue, await us.send(queue, "cancelled", after(minutes)));
+  expect(await skip(60)).toEqual(["event", "second", "third"]);
+});
+
+test("adds up skips, and moves only the messages that were sent before each", async () => {
+  await us.send(queue, "first", after(10));
+  await us.send(queue, "last", after(30));
+  expect(await skip(20)).toEqual(["first"]);
+  expect(await skip(4)).toEqual([]);
+  expect(await skip(6)).toEqual(["follow-up", "last"]);
+});
+
+test("lets the rest of a delay pass in real time", async () => {
+  await us.send(queue, "soon", after(30));
+  await network.skipTime(30 * minuteMs - 1_500);
+  await eventually(() => received).toEqual(["soon"]);
+});
+
+test.for([-1, Number.NaN, Infinity, "30m", undefined])("refuses the duration %o", async (bad) => {
+  await expect(network.skipTime(bad as number)).rejects.toThrow(/needs milliseconds/);
+});
+
+test("delivers each message once through the loss and return of its region", async () => {
+  await us.send(queue, "released", after(16));
+  await us.send(queue, "short", after(14));
+  await us.publish("sales", "released event", after(15.5));
+  expect(await skip(16)).toEqual(["short", "released event", "released"]);
+  await us.send(queue, "due in the outage", after(10));
+  await us.send(queue, "long", after(40));
+  await us.publish("sales", "event", after(30));
+  await network.skipTime(0);
+
+  network.fail("us", { mode: "hang" });
+  await network.skipTime(20 * minuteMs);
+  expect(received).toEqual([]);
+  network.fail("us");
+  const env = network.environmentFor(regions.eu);
+  const admin = await connectAdmin({ network: "skip", broker: "eu", env });
+  await admin.promote({ from: "us", to: "eu" });
+  await eventually(() => received).toEqual(["due in the outage"]);
+  await network.skipTime(20 * minuteMs);
+  await eventually(() => received).toEqual(["due in the outage", "event", "long"]);
+
+  network.restore("us");
+  await network.skipTime(0);
+  await network.tickNow("us");
+  const { sqs } = network.clientsFor(regions.us);
+  // The short delay leaves this queue only after the primary has confirmed its demotion.
+  await eventually(() => countQueueMessages(sqs, queueUrl("spanmq-skip-us-sys-ingress"))).toBe(0);
+  expect(await skip(60)).toEqual(["due in the outage", "event", "long"]);
+}, 180_000);
