@@ -79,7 +79,7 @@ export function createAdmin(network: AdminNetwork, pools?: PoolGroup): AdminClie
     startLink: (link, options) => commandLink(network, link, "start", options),
     stopLink: (link, options) => commandLink(network, link, "stop", options),
     promote: (request) => promote(network, request),
-    endPromotion: (request) => endPromotion(network, request),
+    endPromotion: async (request) => void (await endPromotion(network, request)),
     replay: (request) => replay(network, request),
     listBridges: (query = {}) =>
       readBrokers(network, query, (broker) => readBridges(broker, network)),

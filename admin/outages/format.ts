@@ -11,14 +11,21 @@ export function listConsequences(status: NetworkStatus, summary: OutageSummary):
 }
 
 /** Says when a step is due, and what it is. `primary` is the broker that has failed. */
-export function formatStep({ due, text }: OutageStep, primary: string): string {
+export function formatStep({ due, isDue, text }: OutageStep, primary: string): string {
   const times = {
     "before-promotion": "Before you move the producers",
     "after-promotion": "Until the promotion ends",
-    "on-return": `As soon as ${primary} answers`,
+    "on-return": isDue ? `Now that ${primary} answers` : `As soon as ${primary} answers`,
     "after-end": "After the promotion",
   };
   return `${times[due]}: ${text}`;
+}
+
+/** Marks the steps that have waited for the failed broker. */
+export function markReturn(steps: readonly OutageStep[], hasReturned: boolean): OutageStep[] {
+  return steps.map((step) =>
+    hasReturned && step.due === "on-return" ? { ...step, isDue: true } : step,
+  );
 }
 
 /** Lists the problems and notices that no outage explains. */

@@ -7,6 +7,7 @@ import { omitTestDestinations } from "../standby/test-destinations.ts";
 import type { PromotionStatus } from "../types/standby.ts";
 import type { OutageStep, OutageSummary } from "../types/status.ts";
 import { type BrokerState, isDown, isWorking, type Outage, type OutageStandby } from "./find.ts";
+import { markReturn } from "./format.ts";
 
 type Advice = Pick<OutageSummary, "next" | "action" | "command">;
 
@@ -31,7 +32,7 @@ export function summarizeOutage(outage: Outage, region: string | undefined): Out
     ...(standby && { standby: standby.broker }),
     situation: `Broker ${name} ${stateTexts[state]}. ${describeStandby(outage)}`,
     ...advise(outage),
-    ...(steps.length > 0 && { steps }),
+    ...(steps.length > 0 && { steps: markReturn(steps, isWorking(state)) }),
   };
 }
 

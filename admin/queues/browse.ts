@@ -1,17 +1,12 @@
 import { countWireBytes } from "../../aws/transport/codec.ts";
-import {
-  checkInteger,
-  checkSelector,
-  SpanMqError,
-  toReceivedMessage,
-} from "../../client/internal.ts";
+import { checkInteger, checkSelector, SpanMqError } from "../../client/internal.ts";
 import { minReceiveLimit } from "../../core/broker/backlog/browse.ts";
 import { getRedriveSource, listSqsRedrives } from "../../core/config/redelivery.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { readPointer } from "../../core/message/formats/pointer.ts";
 import { compileSelector } from "../../core/selector/compile.ts";
 import type { AdminNetwork } from "../brokers/network.ts";
-import { decodeMessage, toAdminMessage } from "../messages/decode.ts";
+import { decodeMessage, describeMessage } from "../messages/decode.ts";
 import { toLargeBody, withBodyStarts } from "../messages/large-body.ts";
 import { QueueScan } from "../messages/scan.ts";
 import type { AdminMessage, BrowseRequest } from "../types/messages.ts";
@@ -83,7 +78,7 @@ export async function* browsePages(
       bytes += countWireBytes(record);
       const pointer = readPointer(message);
       messages.push({
-        ...toAdminMessage(toReceivedMessage(message, record.receiveCount)),
+        ...describeMessage(message, record.receiveCount),
         ...(pointer && { largeBody: toLargeBody(pointer) }),
       });
     }

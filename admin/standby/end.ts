@@ -36,8 +36,12 @@ interface End {
   /** False if an interrupted command has announced it already. */
   readonly isNew: boolean;
   readonly wasForced: boolean;
+  readonly wasOver: boolean;
   readonly homeMove: HomeMoveProgress | undefined;
 }
+
+/** `none`: the promotion had ended before. The call has only completed what that end had left. */
+export type EndOutcome = "ended" | "cancelled" | "none";
 
 /**
  * Lets `from` deliver its own messages again, and cancels a promotion that has not taken effect.
@@ -46,11 +50,11 @@ interface End {
 export async function endPromotion(
   network: AdminNetwork,
   options: BrokerPair & WaitOptions,
-): Promise<void> {
+): Promise<EndOutcome> {
   requireOptions("endPromotion", options);
   checkWaitOptions(options);
   const request = { ...options, earlier: await readPromotionRequests(network, options) };
-  await runEndStages<End>({
+  const end = await runEndStages<End>({
     cancelPromotion: () => cancelPromotion(network, request),
     requirePrimary: () => requirePrimary(network, request),
     waitForFifoCounts: () => waitForFifoCounts(network, request),
@@ -62,6 +66,8 @@ export async function endPromotion(
     waitForBrokers: (end) => waitForBrokers(network, request, end),
     waitForFifoReturn: ({ pair }) => waitForFifoReturn(pair, request),
   });
+  if (!end) return "cancelled";
+  return end.wasOver ? "none" : "ended";
 }
 
 async function cancelPromotion(network: AdminNetwork, request: EndRequest): Promise<boolean> {
@@ -106,9 +112,10 @@ async function decideEnd(network: AdminNetwork, request: EndRequest): Promise<En
   const wanted = decide(source, target, { isEnded: true });
   await requireNoLaterPromotion(network, request);
   const promotion = findRunningDecision(pair, wanted) ?? wanted;
-  const wasForced = isForced(requirePromotion(target, promotion));
+  const current = requirePromotion(target, promotion);
+  const [wasForced, wasOver] = [isForced(current), current.isEnded === true];
   const homeMove = await planHomeMove(pair, promotion);
-  return { pair, promotion, isNew: promotion === wanted, wasForced, homeMove };
+  return { pair, promotion, isNew: promotion === wanted, wasForced, wasOver, homeMove };
 }
 
 async function mergeAndReport(

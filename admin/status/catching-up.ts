@@ -2,7 +2,7 @@ import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { getCatchUpEnd, isCatchingUpAfter } from "../../core/broker/health/faults.ts";
 import { listSharedQueues } from "../../core/broker/health/watch.ts";
 import { readDowntime } from "../../core/broker/state/downtime.ts";
-import { faultRows } from "../../core/broker/state/rows.ts";
+import { faultRows, viewRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { downtimeGraceMs } from "../../core/config/timing.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
@@ -18,6 +18,8 @@ interface InputQueue {
   readonly name: string;
   readonly depth: Depth;
 }
+
+type ConsumerQueue = Pick<MeasuredQueue, "destination" | "consumer" | "durable" | "depth">;
 
 export async function readInputQueues(broker: AdminBroker): Promise<InputQueue[]> {
   const { own } = broker.addresses;
@@ -60,21 +62,36 @@ function isBacklog({ depth }: InputQueue): boolean {
 /**
  * Whether a broker has messages that a recent failure may have delayed. SQS does not count those
  * separately from new ones, so any message counts until their last retry. That includes the
- * messages of consumers, which also need SQS, and S3 for large bodies.
+ * messages of consumers, which also need SQS, and S3 for large bodies. It does not include those
+ * that wait for lack of a consumer.
  */
 export async function isCatchingUp(
   broker: AdminBroker,
   inputs: readonly InputQueue[],
   bridges: readonly BridgeInfo[],
   now: number,
-  consumerQueues: readonly Pick<MeasuredQueue, "depth">[] = [],
+  consumerQueues: readonly ConsumerQueue[] = [],
 ): Promise<boolean> {
+  const backlogs = consumerQueues.filter(({ depth }) => depth?.waiting);
   const hasMessages =
-    [...inputs, ...consumerQueues].some(
-      ({ depth }) => depth && depth.waiting + depth.inFlight > 0,
-    ) ||
+    inputs.some(({ depth }) => depth.waiting + depth.inFlight > 0) ||
+    consumerQueues.some(({ depth }) => depth?.inFlight) ||
     bridges.some(({ status }) => status?.state === "running" && (status.waiting || status.parked));
-  return hasMessages && hasFailedRecently(broker, inputs.some(isBacklog), now);
+  if (!hasMessages && backlogs.length === 0) return false;
+  if (!(await hasFailedRecently(broker, inputs.some(isBacklog), now))) return false;
+  return hasMessages || hasAnyReceiver(broker, backlogs);
+}
+
+async function hasAnyReceiver(
+  { stateStore }: AdminBroker,
+  queues: readonly ConsumerQueue[],
+): Promise<boolean> {
+  for (const { destination, consumer, durable } of queues) {
+    if (consumer && durable?.state !== "offline") return true;
+    if (!consumer && (await viewRows(stateStore).read(destination))?.value.candidates.length)
+      return true;
+  }
+  return false;
 }
 
 async function hasFailedRecently(

@@ -118,6 +118,8 @@ export interface OutageSummary {
 export interface OutageStep {
   /** `on-return` is as soon as the failed broker answers again. */
   readonly due: "before-promotion" | "after-promotion" | "on-return" | "after-end";
+  /** Set for `on-return` once that broker works again. */
+  readonly isDue?: true;
   readonly text: string;
 }
 

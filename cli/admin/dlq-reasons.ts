@@ -7,6 +7,7 @@ type KnownReason =
   | Extract<Plan, { action: "dead-letter" }>["reason"]
   | DeadLetterCause["reason"]
   | "receive-limit"
+  | "removed"
   | "retention"
   | "unknown";
 
@@ -19,6 +20,7 @@ const reasons = Object.keys({
   "not-permitted": true,
   "receive-limit": true,
   "redelivery-limit": true,
+  removed: true,
   "reply-queue-gone": true,
   retention: true,
   "target-refused": true,

@@ -21,7 +21,7 @@ import { type ConfirmFlags, confirm, yesOption } from "./confirm.ts";
 type RemoveFlags = AdminFlags & ConfirmFlags & Pick<RemoveRequest, "id" | "subscription" | "force">;
 
 const help = `
-The message becomes a dead letter with the reason "unrecoverable", and the command prints the
+The message becomes a dead letter with the reason "removed", and the command prints the
 redrive that returns it. It is always kept: if your deadLetterStrategy would discard, publish or
 expire it, it goes to the "system" queue instead. A standby keeps its copy too.
 

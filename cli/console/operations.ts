@@ -11,6 +11,7 @@ import { toDestinationKey } from "../../core/destination/destination.ts";
 import { ActivityLog } from "./activity-log.ts";
 import { createBacklogRanking } from "./backlog-ranking.ts";
 import { DepthHistory, type DepthSample } from "./depth-history.ts";
+import { nameFields } from "./field-names.ts";
 import { toResendRequest } from "./resend.ts";
 
 export interface ConsoleSettings {
@@ -148,7 +149,7 @@ export function createOperations(admin: AdminClient, settings: ConsoleSettings) 
       { ...deadLetterQueue, limit: z.int().min(1).max(1_000) },
       async (request, signal) => {
         const scan = { ...request, maxBytes: maxListingBytes, signal };
-        const letters = await admin.listDeadLetters(scan);
+        const letters = (await admin.listDeadLetters(scan)).map(withFieldNames);
         return request.limit > maxWholeMessages ? letters.map(shortenBodies) : letters;
       },
     ),
@@ -267,12 +268,21 @@ async function requireDestination(
   throw new SpanMqError(
     `No ${unreachable.length > 0 ? "reachable " : ""}broker has ${key}, so nothing was moved. ` +
       (names.length > 0 ? `The nearest name is ${closest(key, names)}. ` : "") +
-      'To redrive to a new destination, use "spanmq dlq redrive" with --to.',
+      'To redrive to a new destination, use "spanmq dlq redrive --to".',
     { code: "DESTINATION_NOT_FOUND" },
   );
 }
 
-function shortenBodies({ body, message, ...letter }: DeadLetter): DeadLetter {
+/** Any other explanation can be a handler's own error. */
+function withFieldNames(letter: DeadLetter): DeadLetter {
+  const { explanation, reason } = letter;
+  const isAdvice = explanation && !["redelivery-limit", "unrecoverable"].includes(reason);
+  return isAdvice ? { ...letter, explanation: nameFields(explanation) } : letter;
+}
+
+function shortenBodies({ body, message, ...whole }: DeadLetter): DeadLetter {
+  const isLong = (message?.text ?? message?.base64 ?? body).length > shortenedLength;
+  const letter = { ...whole, ...(isLong && { isShortened: true }) };
   const shorten = (text: string) =>
     text.length > shortenedLength ? `${text.slice(0, shortenedLength)}… (shortened)` : text;
   if (!message) return { ...letter, body: shorten(body) };

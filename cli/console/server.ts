@@ -14,6 +14,7 @@ import { isFromOtherSite } from "../../core/other-sites.ts";
 import { packageFile, runsFromSource } from "../../infra/package-files.ts";
 import { close, listen } from "../../local/http/listen.ts";
 import type { bundleConsole } from "./bundle.ts";
+import { nameFields } from "./field-names.ts";
 import { type ConsoleSettings, createOperations, type Operation } from "./operations.ts";
 
 /** The only files that the console serves. */
@@ -109,7 +110,8 @@ function createApp(admin: AdminClient, settings: ConsoleSettings, token: string)
 
 function toErrorResponse(error: Error, context: Context): Response {
   if (error instanceof z.ZodError) return context.json({ error: z.prettifyError(error) }, 400);
-  return context.json({ error: describeFailure(error) }, error instanceof SpanMqError ? 422 : 500);
+  const status = error instanceof SpanMqError ? 422 : 500;
+  return context.json({ error: nameFields(describeFailure(error)) }, status);
 }
 
 /** The package has the files prebuilt. A checkout builds them on the first request. */

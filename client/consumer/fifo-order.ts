@@ -4,6 +4,7 @@ import type { DestinationKey } from "../../core/destination/destination.ts";
 import { buildClientPresence } from "../../core/presence/consumers.ts";
 import { type ConsumerSpec, defaultPrefetchSize } from "../../core/presence/presence.ts";
 import type { ConnectionContext } from "../broker/context.ts";
+import { adviseIfDenied } from "../errors/denial.ts";
 import { SpanMqError } from "../errors/errors.ts";
 
 /**
@@ -38,8 +39,11 @@ async function isSharingUnsafe(
     );
   } catch (cause) {
     const text =
-      `could not check where the earlier messages of ${key} are, so its consumer gets a private ` +
-      "queue: check that the client may read the state table and the queue (grantConsume allows it)";
+      `could not check where the earlier messages of ${key} are, so its consumer gets a private queue: ` +
+      adviseIfDenied(
+        cause,
+        "check that the client may read the state table and the queue (grantConsume allows it)",
+      );
     onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
     return true;
   }

@@ -1,5 +1,6 @@
 import type { DeliveryCount } from "../../aws/dynamodb/delivery-counts.ts";
 import type { ConnectionContext } from "../broker/context.ts";
+import { adviseIfDenied } from "../errors/denial.ts";
 import { SpanMqError } from "../errors/errors.ts";
 
 const refundRetryMs = 5_000;
@@ -61,8 +62,11 @@ class DeliveryCounter {
       const refunds = amounts.postponements - amounts.deliveries;
       if (refunds > 0) this.#owe(key, refunds);
       const text =
-        `could not count a delivery of message ${messageId}: check that the consumer ` +
-        `may update ${addresses.own.auditTable} (grantConsume and addConsumer allow it)`;
+        `could not count a delivery of message ${messageId}: ` +
+        adviseIfDenied(
+          cause,
+          `check that the consumer may update ${addresses.own.auditTable} (grantConsume and addConsumer allow it)`,
+        );
       onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
       return undefined;
     }

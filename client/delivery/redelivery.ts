@@ -16,6 +16,7 @@ import { keepsDeadLetter } from "../../core/policy/dead-letters.ts";
 import { resolvePolicy } from "../../core/policy/policy.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
 import type { ConnectionContext } from "../broker/context.ts";
+import { adviseIfDenied } from "../errors/denial.ts";
 import { isStoreFailure, SpanMqError, UnrecoverableError } from "../errors/errors.ts";
 import { describeHandlerError, listStackLines } from "../handling/describe-error.ts";
 import { BatchFailure, type Outcome } from "../handling/outcome.ts";
@@ -183,7 +184,10 @@ export async function deadLetterExpired({
   } catch (cause) {
     const text =
       `expired message ${message.id} of ${spec.destination} could not be dead-lettered: ` +
-      `check that the client may send to ${addresses.own.ingressQueue} (grantConsume allows it)`;
+      adviseIfDenied(
+        cause,
+        `check that the client may send to ${addresses.own.ingressQueue} (grantConsume allows it)`,
+      );
     onProblem(new SpanMqError(text, { code: "ACKNOWLEDGE_FAILED", cause }));
     return "retry";
   }

@@ -5,6 +5,7 @@ import { handlerMarker } from "../../core/config/handler-marker.ts";
 import { isConsumerQueue } from "../../core/destination/consumer-queues.ts";
 import { withDeadline } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
+import { adviseIfDenied } from "../errors/denial.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { describeHandlerError } from "../handling/describe-error.ts";
 import { getRemainingMs } from "./deadline.ts";
@@ -65,8 +66,11 @@ export function createFailureReporter(
       if (written !== undefined) await withDeadline(written, waitMs, undefined);
     } catch (cause) {
       const text =
-        `${handlerMarker} "spanmq status": check that the function may update ` +
-        `${context.addresses.own.auditTable} (addConsumer allows it)`;
+        `${handlerMarker} "spanmq status": ` +
+        adviseIfDenied(
+          cause,
+          `check that the function may update ${context.addresses.own.auditTable} (addConsumer allows it)`,
+        );
       context.onProblem(new SpanMqError(text, { code: "STORE_UNAVAILABLE", cause }));
     }
   };

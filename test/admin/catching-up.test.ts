@@ -3,7 +3,7 @@ import { createAdmin } from "../../admin/connect.ts";
 import { isCatchingUp, readInputQueues } from "../../admin/status/catching-up.ts";
 import { formatVerdict } from "../../cli/admin/status.ts";
 import { clearFault, reportFault } from "../../core/broker/health/faults.ts";
-import { uptimeRow } from "../../core/broker/state/rows.ts";
+import { uptimeRow, viewRows } from "../../core/broker/state/rows.ts";
 import { minuteMs } from "../support/durations.ts";
 import { createFakeBroker, region, toNetwork } from "./fake-broker.ts";
 
@@ -44,13 +44,26 @@ test("a broker is catching up while a consumer retries a message after a fault",
   const fault = { id: "s3", what: "cannot call S3", resource: "bodies", error: "down", since: 0 };
   await reportFault(broker.stateStore, fault, 20 * minuteMs);
   await clearFault(broker.stateStore, fault.id);
-  const queues = [{ depth: { waiting: 0, inFlight: 1, delayed: 0 } }];
+  const queues = [{ destination: "queue://a", depth: { waiting: 0, inFlight: 1, delayed: 0 } }];
   expect(await isCatchingUp(broker, await readInputQueues(broker), [], 21 * minuteMs, queues)).toBe(
     true,
   );
   expect(await isCatchingUp(broker, await readInputQueues(broker), [], 27 * minuteMs, queues)).toBe(
     false,
   );
+});
+
+test.for([
+  { queue: "without a consumer", candidates: [], expected: false },
+  { queue: "with a consumer", candidates: [{}], expected: true },
+])("whether a backlog $queue keeps a broker catching up", async ({ candidates, expected }) => {
+  const broker = createBusyBroker(0, 0);
+  const fault = { id: "s3", what: "cannot call S3", resource: "bodies", error: "down", since: 0 };
+  await reportFault(broker.stateStore, fault, 20 * minuteMs);
+  await clearFault(broker.stateStore, fault.id);
+  await viewRows(broker.stateStore).write("queue://a", { candidates } as never, undefined);
+  const queues = [{ destination: "queue://a", depth: { waiting: 2, inFlight: 0, delayed: 0 } }];
+  expect(await isCatchingUp(broker, [], [], 21 * minuteMs, queues)).toBe(expected);
 });
 
 test("a broker that has handled no event since its deployment is catching up", async () => {

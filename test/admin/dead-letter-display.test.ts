@@ -37,6 +37,7 @@ test.for([own, peer])("shows the size, start and address of a body in %s", async
   const { admin, letter } = await listLetter(bucket, "k", Buffer.from(text));
   const address = `s3://${bucket}/k`;
   expect(letter.largeBody).toEqual({ address, bytes: 2_000_000, startText: text.slice(0, 342) });
+  expect(letter.message?.properties ?? {}).toEqual({});
   expect(formatDeadLetter(letter)).toContain(`2,000,000 bytes at ${address}\n  | \\u001b\n  | €€`);
   expect(Buffer.from(await admin.readLargeBody({ address })).toString()).toBe(text);
 });

@@ -78,7 +78,7 @@ test.for([
     await sleep(10_000);
     expect(received).toEqual(["1", "3"]);
     expect(await admin.listDeadLetters({ broker })).toMatchObject([
-      { id, queue, explanation: "an operator removed it from its queue" },
+      { id, queue, reason: "removed", explanation: "an operator removed it from its queue" },
     ]);
     await admin.redrive({ broker, queue, ids: [id] });
     await sleep(10_000);

@@ -532,6 +532,22 @@ test("shows the start of a large dead letter as text, and saves its body", async
   expect([...(await readFile(await (await download).path()))]).toEqual([0, 255, 10]);
 });
 
+test("saves the exact bytes of a body that the page has to rewrite", async () => {
+  const body = "a\u001b\r\n\u202eü";
+  const letter = { broker: "us", queue: "system", id: "m", sqsId: "s", reason: "removed" };
+  const listDeadLetters = async () => [{ ...letter, sentAt: 1e12, body, attributes: {} }];
+  const url = await serve({ ...admin, listDeadLetters });
+  const page = await openPage(url);
+  await page.locator("nav").waitFor();
+  await page.goto(new URL("/#/dead-letters?broker=us&queue=system", url).href);
+  await page.getByRole("button", { name: "Show messages" }).click();
+  await page.locator("summary").click();
+  const download = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Save body" }).click();
+  expect(await readFile(await (await download).path(), "utf8")).toBe(body);
+  await saveScreenshot(page, "saved-dead-letter");
+});
+
 test("publishes to a new topic, and browses a durable subscription", async () => {
   const topic = { broker: "us", destination: "topic://news" };
   const durable = {

@@ -164,7 +164,7 @@ test("shortens the bodies of a long listing of dead letters only", async () => {
   ]);
   const shortened = expect.stringMatching(/^.{4000}… \(shortened\)$/);
   expect((await post(url, "listDeadLetters", { ...deadLetters, limit: 101 })).body).toEqual([
-    { body: shortened, message: { text: shortened } },
+    { body: shortened, message: { text: shortened }, isShortened: true },
   ]);
 });
 

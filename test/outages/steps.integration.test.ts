@@ -10,7 +10,7 @@ import { endpoints } from "../support/virtual-aws/sdk.ts";
 
 const pair = ["--from", "us", "--to", "eu"];
 const stepLine =
-  /(Before you move|Until the promotion ends|As soon as us|After the promotion|To move it back).*/g;
+  /(Before you move|Until the promotion ends|As soon as us|Now that us|After the promotion|To move it back).*/g;
 
 function toFunction(broker: string, queue: string, countsFailures = true): CheckedHandler {
   return aFunction(broker, `${broker}-${queue.replace(".", "-")}`, queue, { countsFailures });
@@ -102,7 +102,9 @@ test("prints each step that a network needs before it is due", async () => {
     down: match(pause),
     promote: match(pause, ...later),
     promoted: match(...later),
-    returned: match(...later),
+    returned: match(
+      ...later.map(({ source }) => new RegExp(source.replace("As soon as", "Now that"))),
+    ),
     end: match(
       /spanmq durable move app:daily --from eu --to us/,
       /Start any consumer or bridge of queue:\/\/counted.fifo, queue:\/\/done, queue:\/\/exports/,

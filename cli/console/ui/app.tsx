@@ -7,7 +7,7 @@ import { ActivityPage } from "./messages/activity.tsx";
 import { DeadLettersPage } from "./messages/dead-letters.tsx";
 import { Outages } from "./network/outages.tsx";
 import { NetworkPage } from "./network/page.tsx";
-import { Badge, Notice, Result } from "./shared/elements.tsx";
+import { Badge, Notice, Result, Stale } from "./shared/elements.tsx";
 import { formatCount, formatTime } from "./shared/format.ts";
 import { refreshAll, StatusContext, usePolling, useSettings } from "./shared/hooks.ts";
 import { type Route, toHref, useRoute } from "./shared/route.ts";
@@ -23,9 +23,10 @@ export function App(): VNode {
   const { network, local, readOnly, hasActivity } = useSettings();
   const titles = hasActivity ? { activity: "Activity", ...pages } : pages;
   const route = useRoute();
-  const { data: status, error } = usePolling("status", {});
+  const { data: status, error, staleFrom } = usePolling("status", {});
+  const current = staleFrom === undefined ? status : undefined;
   return (
-    <StatusContext.Provider value={error ? undefined : status}>
+    <StatusContext.Provider value={current}>
       <header class="top">
         <a class="brand" href={toHref("network")}>
           <img src="/icon.svg" alt="" width="26" height="26" />
@@ -41,7 +42,9 @@ export function App(): VNode {
         <strong>{network}</strong>
         {local && <Badge>local</Badge>}
         {readOnly && <Badge>read-only</Badge>}
-        {error ? <Badge tone="error">disconnected</Badge> : status && <Health status={status} />}
+        {error && <Badge tone="error">disconnected</Badge>}
+        {!error && staleFrom !== undefined && <Badge tone="warning">out of date</Badge>}
+        {current && <Health status={current} />}
         {status && <small>Updated {formatTime(status.checkedAt)}</small>}
         <button type="button" onClick={refreshAll}>
           Refresh
@@ -49,6 +52,7 @@ export function App(): VNode {
       </header>
       <main>
         {error && <Notice tone="error">{error}</Notice>}
+        <Stale from={staleFrom} />
         {status && <Outages status={status} />}
         <Page key={route.key} route={route} status={status} />
       </main>

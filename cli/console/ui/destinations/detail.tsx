@@ -79,7 +79,8 @@ export function DestinationPage({
       ) : (
         <Browser key={`browse ${broker}`} {...selected} depth={here?.depth} />
       )}
-      <Result of={{ ...scheduled, isLoading: false }}>
+      {/* This listing is not repeated, so its age must not dim the cards below it. */}
+      <Result of={{ ...scheduled, isLoading: false, staleFrom: undefined }}>
         {({ items }) => items.length > 0 && <ScheduledMessages items={items} />}
       </Result>
       <Why key={`why ${broker}`} {...selected} />

@@ -3,36 +3,39 @@ import { useState } from "preact/hooks";
 import type { DestinationRef } from "../../../../admin/types/messages.ts";
 import type { FlowExplanation, FlowRoute } from "../../../../admin/types/why.ts";
 import { getVerdict } from "../../../../admin/why/verdict.ts";
-import { call, type Input } from "../shared/api.ts";
+import { nameFields } from "../../field-names.ts";
+import type { Input } from "../shared/api.ts";
 import { Badge, Card, Command, Notice, ProblemText, Result } from "../shared/elements.tsx";
 import { BrokerOptions, Form, PropertiesField, type Values } from "../shared/form.tsx";
-import { formatTime } from "../shared/format.ts";
-import { usePolling, useTask } from "../shared/hooks.ts";
+import { refreshAll, usePolling } from "../shared/hooks.ts";
 import { parseProperties } from "../shared/properties.ts";
 import { toHref } from "../shared/route.ts";
 
-/** Follows the refreshes, until the operator asks a question. That answer shows its time instead. */
+type Question = Omit<Input<"why">, "destination" | "from">;
+
+/** The answer follows the refreshes. One that receives a message is renewed only on request. */
 export function Why({ broker: from, destination }: DestinationRef): VNode {
-  const live = usePolling("why", { destination, from });
-  const task = useTask<FlowExplanation>();
-  const [askedAt, setAskedAt] = useState<number>();
-  function ask(getQuestion: () => Partial<Input<"why">>): void {
-    setAskedAt(Date.now());
-    task.run(async () => call("why", { ...getQuestion(), destination, from }));
+  const [question, setQuestion] = useState<Question>({});
+  const [inputError, setInputError] = useState<string>();
+  const repeats = question.peek ? "on request" : "on a timer";
+  const answer = usePolling("why", { ...question, destination, from }, repeats);
+  function ask(next: Question): void {
+    setInputError(undefined);
+    if (JSON.stringify(next) === JSON.stringify(question)) refreshAll();
+    else setQuestion(next);
   }
   function explain({ to, properties }: Values): void {
-    if (to || properties)
-      ask(() => ({
-        ...(to && { to }),
-        ...(properties && { properties: parseProperties(properties) }),
-      }));
-    else setAskedAt(undefined);
+    try {
+      ask({ ...(to && { to }), ...(properties && { properties: parseProperties(properties) }) });
+    } catch (error) {
+      setInputError((error as Error).message);
+    }
   }
+  // Neither a failed refresh nor a new question may show the previous answer.
+  const error = inputError ?? answer.error;
+  const shown = error || answer.isLoading ? { isLoading: !error, ...(error && { error }) } : answer;
   return (
-    <Card
-      title={`Do messages flow from ${from}, and why?`}
-      aside={askedAt && `As of ${formatTime(askedAt)}`}
-    >
+    <Card title={`Do messages flow from ${from}, and why?`}>
       <Form onSubmit={explain}>
         <label>
           To
@@ -47,14 +50,13 @@ export function Why({ broker: from, destination }: DestinationRef): VNode {
           <button
             type="button"
             title="Uses the properties and path of a real message. Like browsing, this receives it."
-            onClick={() => ask(() => ({ peek: true }))}
+            onClick={() => ask({ peek: true })}
           >
             Explain a waiting message
           </button>
         )}
       </Form>
-      {/* After a failed refresh, the previous answer would pass for a current one. */}
-      <Result of={askedAt ? task : { ...live, ...(live.error && { data: undefined }) }}>
+      <Result<FlowExplanation> of={shown}>
         {({ flows, summary, routes }) => (
           <>
             <Notice tone={flows ? getFlowingTone(routes) : getStoppedTone(routes)}>
@@ -100,7 +102,7 @@ function RouteExplanation(route: FlowRoute): VNode {
             <ProblemText message={message} />
           </p>
           <p>
-            <strong>Fix:</strong> {fix} {command && <Command args={command} />}
+            <strong>Fix:</strong> {nameFields(fix)} {command && <Command args={command} />}
           </p>
         </div>
       ))}

@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import type { DeadLetter, RedriveResult } from "../../../../admin/types/messages.ts";
+import { nameFields } from "../../field-names.ts";
 import { ActionButton } from "../shared/action.tsx";
 import { call } from "../shared/api.ts";
 import { Field } from "../shared/form.tsx";
@@ -89,7 +90,8 @@ function describeRedrive(
   const missing = selected - redriven - failed.length;
   const lines = [`Redrove ${formatCount(redriven, "dead letter")}.`];
   if (newer > 0) lines.push(`${newer} arrived meanwhile and stayed in the queue.`);
-  if (failed[0]) lines.push(`${failed.length} failed and stayed in the queue: ${failed[0].error}`);
+  if (failed[0])
+    lines.push(`${failed.length} failed and stayed in the queue: ${nameFields(failed[0].error)}`);
   if (missing > 0)
     lines.push(
       `${missing} could not be found. Another reader may have hidden or removed them, or other dead letters may be in the way.`,

@@ -149,9 +149,14 @@ function Letter({ letter, showsError }: { letter: DeadLetter; showsError: boolea
   const { dlqDeliveryFailureStack: _stack, ...properties } = message?.properties ?? {};
   const content = message
     ? toContent({ ...message, properties })
-    : { sentAt, body, headers: { id }, properties: attributes };
+    : { sentAt, body, original: { text: body }, headers: { id }, properties: attributes };
   return (
-    <Message {...content} largeBody={letter.largeBody} error={stack && `${explanation}\n${stack}`}>
+    <Message
+      {...content}
+      {...("isShortened" in letter && { original: undefined })}
+      largeBody={letter.largeBody}
+      error={stack && `${explanation}\n${stack}`}
+    >
       {showsError && <small class="wrap">{revealControls(formatFailureCause(explanation))}</small>}
     </Message>
   );

@@ -9,6 +9,8 @@ import { useTask } from "../shared/hooks.ts";
 interface MessageContent {
   readonly sentAt: number;
   readonly body: string;
+  /** The exact body, for saving. Absent if the page has only its start. */
+  readonly original: Pick<AdminMessage, "text" | "base64"> | undefined;
   readonly headers: object;
   readonly properties: object;
   readonly largeBody?: LargeBody | undefined;
@@ -20,6 +22,7 @@ interface MessageContent {
 export function Message({
   sentAt,
   body: inlineBody,
+  original,
   headers,
   properties,
   largeBody,
@@ -42,6 +45,16 @@ export function Message({
           <>
             <pre>{revealControls(body)}</pre>
             {largeBody && <LargeBodyDetails {...largeBody} />}
+            {!largeBody && original && (
+              <div class="row">
+                <button
+                  type="button"
+                  onClick={() => download(original.text ?? toBytes(original.base64))}
+                >
+                  Save body
+                </button>
+              </div>
+            )}
             {error && (
               <>
                 <h3>Error</h3>
@@ -71,6 +84,7 @@ export function toContent({
   return {
     sentAt: timestamp,
     body: text ?? `(binary, in Base64) ${base64}`,
+    original: text === undefined ? { base64: base64 ?? "" } : { text },
     headers,
     properties,
     largeBody,
@@ -116,14 +130,7 @@ function LargeBodyDetails({ address, bytes, error }: LargeBody): VNode {
   const task = useTask<void>();
   async function save(signal: AbortSignal): Promise<void> {
     const { base64 } = await call("readLargeBody", { address }, signal);
-    const binary = atob(base64);
-    const content = new Uint8Array(binary.length).map((_, index) => binary.charCodeAt(index));
-    const link = document.createElement("a");
-    // With this type and name, a browser never shows the body as a page.
-    link.href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
-    link.download = "message-body.bin";
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+    download(toBytes(base64));
   }
   return (
     <>
@@ -139,6 +146,20 @@ function LargeBodyDetails({ address, bytes, error }: LargeBody): VNode {
       <Result of={task}>{() => null}</Result>
     </>
   );
+}
+
+function download(content: BlobPart): void {
+  const link = document.createElement("a");
+  // With this type and name, a browser never shows the body as a page.
+  link.href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
+  link.download = "message-body.bin";
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
+function toBytes(base64 = ""): Uint8Array<ArrayBuffer> {
+  const binary = atob(base64);
+  return new Uint8Array(binary.length).map((_, index) => binary.charCodeAt(index));
 }
 
 function describeStart({ startText, startBase64 }: LargeBody): string {

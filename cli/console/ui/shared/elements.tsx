@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import type { Listing } from "../../../../admin/types/status.ts";
 import { completeCommands, formatCommand } from "./commands.ts";
-import { listBrokers, revealControls, type Tone } from "./format.ts";
+import { formatTime, listBrokers, revealControls, type Tone } from "./format.ts";
 import { type RequestState, useSettings, useStatus, useUnconfirmed } from "./hooks.ts";
 import { toHref } from "./route.ts";
 
@@ -53,6 +53,12 @@ export function Notice({ tone = "neutral", children }: TonedProps): VNode {
   );
 }
 
+/** Says when stale data was read. The styles dim everything after it, and take out its green. */
+export function Stale({ from }: { from: number | undefined }): VNode | null {
+  if (from === undefined) return null;
+  return <p class="stale">This is from {formatTime(from)}, and may no longer be true.</p>;
+}
+
 /** Makes a count stand out unless it is 0. `tone` also colours it then. */
 export function Count({ value, tone }: { value: number | undefined; tone?: Tone }): VNode {
   if (value === undefined) return <Unknown />;
@@ -101,7 +107,7 @@ export function DestinationLink({
 
 /** Shows a request's progress, its error and its data, and any unread broker that no banner names. */
 export function Result<T>({
-  of: { data, error, isLoading },
+  of: { data, error, isLoading, staleFrom },
   children,
 }: {
   of: RequestState<T>;
@@ -123,6 +129,7 @@ export function Result<T>({
           <progress aria-label="Working" />
         </p>
       )}
+      <Stale from={staleFrom} />
       {data !== undefined && children(data)}
     </>
   );

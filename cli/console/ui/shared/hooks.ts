@@ -7,6 +7,8 @@ export interface RequestState<T> {
   readonly data?: T | undefined;
   readonly error?: string;
   readonly isLoading: boolean;
+  /** When polled data was read. Set only once it is stale: a repeat has failed, or is overdue. */
+  readonly staleFrom?: number | undefined;
 }
 
 export interface Task<T> extends RequestState<T> {
@@ -17,10 +19,12 @@ export interface Task<T> extends RequestState<T> {
 
 export const SettingsContext = createContext<Output<"settings"> | undefined>(undefined);
 
-/** The latest status. Absent until it has been read, and after a failed refresh. */
+/** The latest status. Absent until it has been read, and while it is stale. */
 export const StatusContext = createContext<Output<"status"> | undefined>(undefined);
 
 const refreshEvent = "spanmq-refresh";
+/** Data is stale once its repeat is this late. */
+const maxDelayMs = 30_000;
 
 export function useSettings(): Output<"settings"> {
   const settings = useContext(SettingsContext);
@@ -60,6 +64,8 @@ export function usePolling<Name extends OperationName>(
     const controller = new AbortController();
     const { signal } = controller;
     let timer: number | undefined;
+    let staleTimer: number | undefined;
+    let readAt: number | undefined;
     let isRunning = false;
     let isRepeatDue = false;
     let latest: Output<Name> | undefined;
@@ -73,15 +79,27 @@ export function usePolling<Name extends OperationName>(
       isRunning = false;
       if (signal.aborted) return;
       latest = result.data ?? latest;
-      setState({ ...result, data: latest });
+      setState({ ...result, data: latest, ...(result.error && { staleFrom: readAt }) });
+      if (!result.error) restartAgeing();
       if (isRepeatDue || repeats !== "on request")
         timer = window.setTimeout(() => void poll(), isRepeatDue ? 0 : refreshSeconds * 1_000);
     }
 
+    /** A request can hang, and a hidden tab makes none. */
+    function restartAgeing(): void {
+      readAt = Date.now();
+      clearTimeout(staleTimer);
+      staleTimer = window.setTimeout(
+        () => setState((previous) => ({ ...previous, staleFrom: readAt })),
+        refreshSeconds * 1_000 + maxDelayMs,
+      );
+    }
+
+    signal.addEventListener("abort", () => clearTimeout(staleTimer));
     for (const event of [refreshEvent, "visibilitychange"])
       document.addEventListener(event, () => void poll(), { signal });
     // The previous input's data stays until the first answer, so that a table keeps the focus.
-    setState(({ data }) => ({ data, isLoading: true }));
+    setState(({ data, staleFrom }) => ({ data, staleFrom, isLoading: true }));
     void poll();
     return () => controller.abort();
   }, [name, inputJson, refreshSeconds, repeats]);

@@ -9,7 +9,12 @@ import {
 import { toDestination } from "../../../destination/destination.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { describeCount, limitCounts } from "../../../standby/job-counts.ts";
-import { cancelledReason, type JobCount, type JobRecord } from "../../../standby/jobs.ts";
+import {
+  cancelledReason,
+  type JobCount,
+  type JobRecord,
+  replacedReason,
+} from "../../../standby/jobs.ts";
 import { movesHome } from "../../../standby/promotion/home.ts";
 import {
   findPromotionBetween,
@@ -75,7 +80,7 @@ export async function checkDecision(job: PromoteJob): Promise<boolean> {
     stored?.epoch === getDecision(job).epoch && movesHome(job.context.broker, stored);
   if (job.state.isCancelled && !hasTakenHome) return withdraw(job);
   if (isForcedFrom(getPromotion(job), job.request.from)) return true;
-  job.finish("a later promotion replaced this one, so its recovery stopped");
+  job.finish(replacedReason);
   return false;
 }
 
