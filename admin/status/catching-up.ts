@@ -4,6 +4,7 @@ import { listSharedQueues } from "../../core/broker/health/watch.ts";
 import { readDowntime } from "../../core/broker/state/downtime.ts";
 import { faultRows, viewRows } from "../../core/broker/state/rows.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { listFeedLanes, listTopicFeeds } from "../../core/config/feeds.ts";
 import { downtimeGraceMs } from "../../core/config/timing.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { readQueue } from "../brokers/queues.ts";
@@ -34,6 +35,20 @@ export async function readInputQueues(broker: AdminBroker): Promise<InputQueue[]
     }),
   );
   return results.flatMap((result) => ("value" in result ? [result.value] : []));
+}
+
+/** Counts the topics' events that dispatch has yet to pass to links, subscriptions or a standby. */
+export function countInFeeds(
+  { config, addresses: { own } }: AdminBroker,
+  inputs: readonly InputQueue[],
+): number {
+  const feeds = [
+    ...listFeedLanes(config).map(own.feedQueue),
+    ...listTopicFeeds(config).map(own.topicFeedQueue),
+  ];
+  return inputs
+    .filter(({ name }) => feeds.includes(name))
+    .reduce((sum, { depth }) => sum + depth.waiting + depth.inFlight, 0);
 }
 
 export function findRoutingBacklogs(

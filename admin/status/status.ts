@@ -42,7 +42,7 @@ import type {
   StatusOptions,
 } from "../types/status.ts";
 import { findBypasses } from "./bypasses.ts";
-import { findRoutingBacklogs, isCatchingUp, readInputQueues } from "./catching-up.ts";
+import { countInFeeds, findRoutingBacklogs, isCatchingUp, readInputQueues } from "./catching-up.ts";
 import { readDeniedBatching, readFaults, readIncompleteChecks } from "./faults.ts";
 import { findHoldProblems, readHoldFacts } from "./holds.ts";
 import { findHomeProblems, type HomeReport, listHomes, readHomeReport } from "./homes.ts";
@@ -119,7 +119,8 @@ export async function readStatus(
         retriedCalls,
         brokersOnly,
       };
-      return [catchingUp ? { ...report, status: { ...status, catchingUp } } : report];
+      const unrouted = status.unrouted + countInFeeds(broker, inputs);
+      return [{ ...report, status: { ...status, unrouted, ...(catchingUp && { catchingUp }) } }];
     },
   );
   const sources = brokersOnly ? [] : reports.map(({ source }) => source);

@@ -11,20 +11,20 @@ export interface WaitingTotals {
 }
 
 export function countWaiting(status: NetworkStatus): WaitingTotals {
-  const { brokers, unreachable, backlogs, links } = status;
+  const { brokers, unreachable, backlogs, links, bridges } = status;
   const down = brokers.filter(({ state }) => state === "down").map(({ broker }) => broker);
   // While Lambda is down, an event source can keep receiving messages that no function gets.
-  const inQueues = sum(
-    backlogs.map(
-      ({ broker, depth }) => depth.waiting + (down.includes(broker) ? depth.inFlight : 0),
-    ),
+  const waiting = backlogs.map(
+    ({ broker, depth }) => depth.waiting + (down.includes(broker) ? depth.inFlight : 0),
   );
+  const parked = bridges.map((bridge) => bridge.status?.parked ?? undefined);
+  const inQueues = sum([...waiting, ...parked]);
   const unrouted = sum(brokers.map((broker) => broker.unrouted));
   const linkEnds = links.flatMap(({ undelivered, inbound }) => [undelivered, inbound]);
   const inLinks = sum(linkEnds);
   const isComplete =
     unreachable.length === 0 &&
-    !linkEnds.includes(undefined) &&
+    ![...linkEnds, ...parked].includes(undefined) &&
     brokers.every(({ unreadQueues, unreadableQueues }) => !unreadQueues && !unreadableQueues);
   return { total: inQueues + unrouted + inLinks, inQueues, unrouted, inLinks, isComplete };
 }
