@@ -26,22 +26,24 @@ export function readBridges(
   broker: AdminBroker,
   { timeoutMs }: AdminNetwork,
 ): Promise<readonly BridgeInfo[]> {
-  const bridges = listOwnBridges(broker.config).map(async (bridge): Promise<BridgeInfo> => {
-    const { name, owner, source, target } = bridge;
-    const info = { name, broker: owner, source: describeEnd(source), target: describeEnd(target) };
-    try {
-      const reading = Promise.all([readBridgeStatus(broker, bridge), isInDowntime(broker)]);
-      const [status, isDown] = await withTimeout(reading, timeoutMs, `bridge ${name}`);
-      return {
-        ...info,
-        status,
-        ...(isDown && status.state === "running" && { unconfirmed: true }),
-      };
-    } catch (error) {
-      return { ...info, error: describeFailure(error) };
-    }
-  });
-  return Promise.all(bridges);
+  const bridges = listOwnBridges(broker.config);
+  return Promise.all(bridges.map((bridge) => readBridge(broker, bridge, timeoutMs)));
+}
+
+export async function readBridge(
+  broker: AdminBroker,
+  bridge: JmsBridgeConfig,
+  timeoutMs: number,
+): Promise<BridgeInfo> {
+  const { name, owner, source, target } = bridge;
+  const info = { name, broker: owner, source: describeEnd(source), target: describeEnd(target) };
+  try {
+    const reading = Promise.all([readBridgeStatus(broker, bridge), isInDowntime(broker)]);
+    const [status, isDown] = await withTimeout(reading, timeoutMs, `bridge ${name}`);
+    return { ...info, status, ...(isDown && status.state === "running" && { unconfirmed: true }) };
+  } catch (error) {
+    return { ...info, error: describeFailure(error) };
+  }
 }
 
 export async function findBridge(network: AdminNetwork, name: string): Promise<BridgeControl> {

@@ -79,6 +79,11 @@ export async function readConsumers(
   connections: readonly ConnectionRecord[],
 ): Promise<readonly ConsumerInfo[]> {
   const declared = buildDeclaredPresence(config.consumers);
+  // The configuration lists the consumers of the bridges last, in this order.
+  const bridges = (config.jmsBridges ?? []).filter(
+    ({ source, removed }) => source.broker === config.broker && !removed,
+  );
+  const firstBridge = declared.length - bridges.length;
   const consumers = [
     ...connections.flatMap((connection) =>
       connection.consumers.map((spec) => describeClient(config, connection, spec)),
@@ -86,6 +91,7 @@ export async function readConsumers(
     ...declared.map(
       (presence, index): ConsumerInfo => ({
         ...describePresence(config, "declared", presence),
+        ...(index >= firstBridge && { name: `bridge ${bridges[index - firstBridge]?.name}` }),
         ...(config.consumers[index]?.disabled && { stopped: "disabled" }),
         // Running workers are listed as clients. Without them, the queue has no consumer.
         ...(presence.worker && { count: 0 }),

@@ -100,7 +100,7 @@ export interface ConsumerInfo {
   readonly host?: string;
   /**
    * The connection's `clientName`, or else its host. For a consumer that is no client, the
-   * Lambda functions that read its queue.
+   * Lambda functions that read its queue, or `bridge NAME`.
    */
   readonly name?: string;
   /** For a gateway's consumer: the applications behind it, as of its last heartbeat. */

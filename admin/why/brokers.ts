@@ -81,6 +81,21 @@ export function explainFailingSends(
   );
 }
 
+/** SQS hides the messages of a failed batch for minutes, while new ones already flow. */
+export function explainCatchingUp({ brokers }: FlowQuestion): FlowCause[] {
+  return [...brokers]
+    .filter(([, { isCatchingUp, isDown }]) => isCatchingUp && !isDown)
+    .map(([broker]) =>
+      createNote(
+        "catching-up",
+        broker,
+        `Broker ${broker} is catching up after a failure, so earlier messages may still wait there.`,
+        "None is needed. The broker routes each at its next retry.",
+        ["status", "--broker", broker],
+      ),
+    );
+}
+
 /** Repeats what `status` reports about the order of a FIFO queue. */
 export function explainOrderFaults({ brokers }: FlowQuestion, broker: BrokerId): FlowCause[] {
   return (brokers.get(broker)?.orderFaults ?? []).map(({ what, error }) =>

@@ -20,7 +20,7 @@ import type { BrokerFacts, ConsumerFacts, LinkFacts, SendFault } from "../../cor
 import type { LinkId } from "../../core/ids.ts";
 import { listOpenBreakers } from "../../core/link/breaker.ts";
 import { isStopped } from "../../core/link/link.ts";
-import { isInterrupted } from "../../core/link/reported-state.ts";
+import { isInterrupted, isLinkFailing } from "../../core/link/reported-state.ts";
 import { isPeerStalled } from "../../core/link/stall.ts";
 import type { FaultRecord } from "../../core/model/records.ts";
 import { isLive, isSubscribed } from "../../core/presence/connection.ts";
@@ -45,9 +45,12 @@ import { checkConsumers } from "../health/health.ts";
 import { listDisabledInputs } from "../health/own-sources.ts";
 import { explainPauses } from "../pauses/report.ts";
 import { sampleWaiting } from "../scheduled/search.ts";
+import { isCatchingUp, readInputQueues } from "../status/catching-up.ts";
 import { readLastingFaults } from "../status/faults.ts";
 import { readHoldFacts } from "../status/holds.ts";
+import { readIdleBridges } from "./bridges.ts";
 import { readEntryFacts } from "./entry.ts";
+import { checkSns } from "./sns.ts";
 import { explainStalls } from "./stalls.ts";
 
 /** Reads the same state from which the broker's control function computes its routes. */
@@ -72,6 +75,7 @@ async function readState(
   const { stateStore, record, config } = broker;
   const now = Date.now();
   const listing = readSources(broker, timeoutMs);
+  const snsOutage = checkSns(broker, destination, timeoutMs);
   const connections = await readConnections(broker);
   const [snapshot, virtual, destinations, registered, storedLinks] = await Promise.all([
     readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
@@ -98,6 +102,7 @@ async function readState(
     const isFailing =
       peerUnavailable ||
       (link && isInterrupted(link, connector, lane)) ||
+      (link?.state === "starting" && isLinkFailing(link)) ||
       listOpenBreakers(record, lane).includes(connector.link);
     links.set(connector.link, {
       opensSince: sources[index]?.opensSince,
@@ -154,12 +159,15 @@ async function readState(
       isComplete,
       nextDueAt: records[0].deliveryTime,
     },
+    isCatchingUp: await isCatchingUp(broker, await readInputQueues(broker), [], now),
     handlerErrors,
     consumerCauses: health.causes,
     holdFacts: await readHoldFacts(broker),
     stall: explainStalls(config.broker, health.consumers, destination),
     stoppedConsumers: describeStopped(registered, snapshot.key),
     pauses: await explainPauses(broker, snapshot.key, connections, consumerCount),
+    idleBridges: await readIdleBridges(broker, destination, registered, timeoutMs),
+    snsOutage: await snsOutage,
     subscriberError,
     feedError: findError((target) => target.to === "feed"),
     entry: await readEntryFacts(broker, destination, faults),

@@ -89,7 +89,8 @@ function explainDeadEnd({ message }: FlowQuestion, end: BrokerId, home: BrokerId
 function explainConsumers(question: FlowQuestion, home: BrokerId): FlowCause[] {
   const { destination } = question.message;
   const facts = question.brokers.get(home);
-  if (!facts) return [];
+  // A broker that is down registers no consumer.
+  if (!facts || facts.isDown) return [];
   if (!facts.consumers.some(({ sharesQueue }) => sharesQueue))
     return [explainUnconsumedHome(destination, home)];
   if (facts.stoppedConsumers) return explainStoppedConsumers(question, home);

@@ -33,8 +33,10 @@ import { formatLinkName } from "../../core/link/name.ts";
 import { describeDown, downAdvice } from "../outages/health.ts";
 import type { FlowExplanation, FlowRoute } from "../types/why.ts";
 import { explainBacklog } from "./backlog.ts";
+import { explainBridges } from "./bridges.ts";
 import {
   explainBroker,
+  explainCatchingUp,
   explainDirectSends,
   explainFailingSends,
   explainOrderFaults,
@@ -63,7 +65,9 @@ export function explainRoutes(question: RouteQuestion): FlowRoute[] {
     const stops = [
       ...explainDownBrokers(question, route),
       ...explainUnreachableLambda(question, route),
+      ...route.path.flatMap((at) => question.brokers.get(brokerId(at))?.snsOutage ?? []),
       ...pauses,
+      ...explainBridges(question, brokerId(route.to)),
       ...explainHoldsAt(question, brokerId(route.to)),
       ...explainDisabledInputs(question, route),
     ];
@@ -86,6 +90,7 @@ export function explainRoutes(question: RouteQuestion): FlowRoute[] {
         ...first.causes,
         ...explainDirectSends(question),
         ...explainScheduled(question),
+        ...explainCatchingUp(question),
         ...notes,
       ],
     },
@@ -178,8 +183,9 @@ function traceRoutes(question: RouteQuestion): FlowRoute[] {
 function traceFromDemoted(question: RouteQuestion, promoted: BrokerId): FlowRoute[] {
   const { from, to, message, brokers } = question;
   const causes = explainDemotion(question, from, to === from ? from : promoted);
+  const isDeadEnd = to === from || causes.some(({ code }) => code === "no-link");
   // Both brokers can be demoted until they agree on the latest promotion.
-  if (countBlockers(causes) > 0 || brokers.get(promoted)?.view?.demotion)
+  if (isDeadEnd || brokers.get(promoted)?.view?.demotion)
     return [toRoute(to ?? promoted, [from], causes)];
   const forwarded = { ...message, brokerPath: [...message.brokerPath, from] };
   return traceRoutes({ ...question, from: promoted, message: forwarded }).map((route) =>

@@ -2,9 +2,24 @@ import type { FlowCause, FlowRoute } from "../types/why.ts";
 
 export type Verdict = "flows" | "paused" | "blocked" | "unknown";
 
-const unknownCodes = ["broker-unreachable", "consumer-unknown", "lambda-unreachable"];
+const unknownCodes = [
+  "broker-unreachable",
+  "consumer-unknown",
+  "lambda-unreachable",
+  "sns-unreachable",
+];
 const handlerCodes = ["handler-failing", "no-progress"];
 const stoppedCodes = ["no-consumer", "event-source-disabled"];
+
+/** Continues the sentence "Messages ..." for those that have reached the brokers `at`. */
+export const consumerWaits = {
+  failing: (at: string) => `wait for a failing or stalled consumer at ${at}`,
+  failingMessage: (at: string) => `reach a consumer with a failing message at ${at}`,
+  offline: (at: string) => `wait for an offline or disabled consumer at ${at}`,
+  bridge: (at: string) => `wait for a stopped or failing bridge at ${at}`,
+  moved: (at: string) => `wait for a consumer at ${at}`,
+  demoted: (at: string) => `wait at ${at}, because their consumer is at a demoted broker`,
+};
 
 /**
  * Says how a consumer holds up a route's messages, if nothing else blocks the route.
@@ -12,20 +27,27 @@ const stoppedCodes = ["no-consumer", "event-source-disabled"];
  * @param consumerCauses What the target's broker found. Routing uses `no-consumer` too, for messages
  *   that never arrive.
  */
-export function describeBlockingConsumer(
-  { causes }: FlowRoute,
+export function findConsumerWait(
+  { causes, path, to }: FlowRoute,
   consumerCauses: readonly FlowCause[] = [],
-): string | undefined {
+): keyof typeof consumerWaits | undefined {
   const blockers = causes.filter(({ blocking }) => blocking);
   if (blockers.length === 0) return undefined;
   const others = blockers.filter(({ code }) => !handlerCodes.includes(code));
-  if (others.length === 0) return "wait for a failing or stalled consumer";
+  if (others.length === 0) return "failing";
+  const unpaused = others.filter(({ code }) => code !== "paused");
+  const isOnly = (...codes: string[]): boolean =>
+    unpaused.length > 0 && unpaused.every(({ code }) => codes.includes(code));
+  if (isOnly("consumer-demoted")) return "demoted";
+  if (isOnly("bridge-stopped", "bridge-failing")) return "bridge";
   const isFailing = consumerCauses.some(({ code }) => code === "handler-failing");
   if (isFailing && blockers.every(({ code }) => code === "consumer-unknown"))
-    return "reach a consumer with a failing message";
+    return "failingMessage";
   const isStopped = (cause: FlowCause): boolean =>
     stoppedCodes.includes(cause.code) && consumerCauses.includes(cause);
-  return others.every(isStopped) ? "wait for an offline or disabled consumer" : undefined;
+  if (others.every(isStopped)) return "offline";
+  const isMoved = path[1] === to && causes.some(({ code }) => code === "demoted");
+  return isMoved && isOnly("no-consumer") ? "moved" : undefined;
 }
 
 /** A handover ends by itself. A broker that the operator cannot read may still be forwarding. */

@@ -18,7 +18,8 @@ import { buildMessage, type Peek, peekMessage } from "./message.ts";
 import { explainRoutes, type RouteQuestion } from "./routes.ts";
 import { explainSubscription, hasOwnSubscriber } from "./subscriptions.ts";
 import {
-  describeBlockingConsumer,
+  consumerWaits,
+  findConsumerWait,
   getVerdict,
   isOnlyBacklogStuck,
   type Verdict,
@@ -170,7 +171,7 @@ function explainFlow(
   const own = allRoutes.filter(
     (route) => followed.length === 0 || hasOwnSubscriber(question, route),
   );
-  const backlogs = scope === "one broker" ? describeOtherBacklogs(question) : "";
+  const backlogs = scope === "one broker" ? describeOtherBacklogs(question, own) : "";
   const flows = [
     ...(own.length > 0 ? [{ summary: summarize(question, own) + backlogs, routes: own }] : []),
     ...followed,
@@ -199,12 +200,12 @@ function summarize(
     if (isHomed) return `a consumer of its home ${to}`;
     return to === from ? local : to;
   };
-  const describeConsumer = (route: FlowRoute): string | undefined =>
-    describeBlockingConsumer(route, brokers.get(brokerId(route.to))?.consumerCauses);
+  const findWait = (route: FlowRoute): keyof typeof consumerWaits | undefined =>
+    findConsumerWait(route, brokers.get(brokerId(route.to))?.consumerCauses);
   const listTargets = (verdict: Verdict): string => {
     const targets = routes
       .filter((route) => (isOnlyBacklogStuck(route) ? "flows" : getVerdict(route)) === verdict)
-      .filter((route) => !describeConsumer(route))
+      .filter((route) => !findWait(route))
       .map(({ to }) => to);
     if (targets.length < 2 || !targets.includes(from)) return targets.map(nameTarget).join(", ");
     const allConsume = targets.every((to) => brokers.get(brokerId(to))?.consumers.length);
@@ -222,8 +223,8 @@ function summarize(
   const clauses = (["flows", "paused", "blocked", "unknown"] as const)
     .filter(listTargets)
     .map((verdict) => `${verbs[verdict]} ${listTargets(verdict)}`);
-  for (const [consumer, group] of groupBy(routes, describeConsumer))
-    if (consumer) clauses.push(`${consumer} at ${group.map(({ to }) => to).join(", ")}`);
+  for (const [wait, group] of groupBy(routes, findWait))
+    if (wait) clauses.push(consumerWaits[wait](group.map(({ to }) => to).join(", ")));
   const sample = message.id ? ` like ${message.id}` : "";
   const waiting = origin?.depth?.waiting;
   const isStuck = routes.some(isOnlyBacklogStuck);
@@ -238,13 +239,18 @@ function summarize(
 }
 
 /** The missing messages may not be where the operator asked. */
-function describeOtherBacklogs({ from, brokers, message }: RouteQuestion): string {
+function describeOtherBacklogs(
+  { from, brokers, message }: RouteQuestion,
+  routes: readonly FlowRoute[],
+): string {
   let text = "";
   for (const [id, { depth, consumers, config }] of brokers) {
     // The route of a homed queue already reports them.
     if (id === from || findHomedQueue(config, message.destination)) continue;
-    if (depth?.waiting && consumers.length === 0)
-      text += ` The queue at ${id} holds ${depth.waiting} and has no consumer, so ask from ${id} too.`;
+    if (!depth?.waiting || consumers.length > 0) continue;
+    const isExplained = routes.some((route) => route.to === id && findConsumerWait(route));
+    const advice = isExplained ? "" : ` and has no consumer, so ask from ${id} too`;
+    text += ` The queue at ${id} holds ${depth.waiting}${advice}.`;
   }
   return text;
 }

@@ -31,8 +31,14 @@ export type FlowCauseCode =
    * subscriber.
    */
   | "no-consumer"
-  /** An operator has paused the queue, or another queue that the same consumer reads. */
+  /** Only a demoted broker has consumers, and it delivers nothing. */
+  | "consumer-demoted"
+  /** An operator has paused the queue, its bridge, or another queue that the same consumer reads. */
   | "paused"
+  /** A bridge that consumes the destination was stopped, or has used up its retries. */
+  | "bridge-stopped"
+  /** A bridge that consumes the destination cannot send, and keeps retrying. */
+  | "bridge-failing"
   /** A handler keeps failing. */
   | "handler-failing"
   /** A consumer's or the broker's event source is unexpectedly disabled. */
@@ -49,6 +55,8 @@ export type FlowCauseCode =
   | "consumer-unknown"
   /** Lambda does not answer, so the broker may not be routing. */
   | "lambda-unreachable"
+  /** SNS does not answer, so the broker may not be publishing. */
+  | "sns-unreachable"
   /** `--peek` could not read a message safely. */
   | "not-peeked"
   /** A consumer has spent too long on one message. */
@@ -90,6 +98,8 @@ export type FlowCauseCode =
    * broker's `control` function.
    */
   | "route-pending"
+  /** A broker has recovered from a failure, and still holds messages that it has to route. */
+  | "catching-up"
   /** A broker on the path answers, but handles no events, as in an outage of Lambda. */
   | "broker-down"
   /** The command could not read a broker. */

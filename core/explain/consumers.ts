@@ -10,6 +10,8 @@ const maxSimilarNames = 3;
 /** Explains that no consumer is known at one broker or, without `to`, at any. */
 export function explainNoConsumer(question: FlowQuestion, to?: BrokerId): FlowCause[] {
   const key = toDestinationKey(question.message.destination);
+  const demoted = explainDemotedConsumers(question, to);
+  if (demoted.length > 0) return demoted;
   const missing = createBlocker(
     "no-consumer",
     to ?? question.from,
@@ -18,6 +20,27 @@ export function explainNoConsumer(question: FlowQuestion, to?: BrokerId): FlowCa
     ["consumers"],
   );
   return [missing, ...explainSimilarNames(question), ...explainPoller(question, to)];
+}
+
+/** A demoted broker delivers nothing, so its consumers attract no messages. */
+function explainDemotedConsumers(
+  { brokers, from, message }: FlowQuestion,
+  to?: BrokerId,
+): FlowCause[] {
+  return [...brokers].flatMap(([demoted, { view, consumers }]) => {
+    const promoted = view?.demotion?.to;
+    if (!promoted || consumers.length === 0) return [];
+    // For any other target, the messages do not get as far as that broker.
+    if (to !== undefined && (to !== promoted || to !== from)) return [];
+    return createBlocker(
+      "consumer-demoted",
+      from,
+      `${toDestinationKey(message.destination)} has a consumer at ${demoted}, which gets no ` +
+        `messages while ${promoted} is promoted. Broker ${promoted} has no consumer.`,
+      `Consume at ${promoted}, or end the promotion.`,
+      ["promote", "--end", "--from", demoted, "--to", promoted],
+    );
+  });
 }
 
 /** A topic's messages still reach the queue of a paused subscriber, so that is only a note. */

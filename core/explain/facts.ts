@@ -29,6 +29,8 @@ export interface BrokerFacts {
   readonly links: ReadonlyMap<LinkId, LinkFacts>;
   /** The broker's table answers, but the broker handles no events. */
   readonly isDown?: boolean;
+  /** The broker has unrouted messages, which a recent failure may have delayed. */
+  readonly isCatchingUp?: boolean;
   /** Only `why` has these, which matter if the destination has a home. */
   readonly homeFacts?: HomeFacts;
   /** The stored routing table, if the destination exists on a running broker. */
@@ -43,6 +45,11 @@ export interface BrokerFacts {
   readonly stoppedConsumers?: string | undefined;
   /** The operators' pauses that stop the destination's consumers there. */
   readonly pauses?: readonly FlowCause[];
+  /** The bridges that consume the destination there, and are not known to run. */
+  readonly idleBridges?: readonly {
+    readonly cause: FlowCause;
+    readonly selector: string | undefined;
+  }[];
   /** What keeps the functions, plain consumers and subscribers there from finishing messages. */
   readonly consumerCauses?: readonly FlowCause[];
   /** Absent for a broker that is not running. */
@@ -59,6 +66,8 @@ export interface BrokerFacts {
   readonly entry?:
     | { readonly queue: string; readonly unrouted: number; readonly fault: FaultText | undefined }
     | undefined;
+  /** Set if the destination is a topic, and SNS does not answer. */
+  readonly snsOutage?: FlowCause | undefined;
   /** Why a client has no SNS subscription to the topic. */
   readonly subscriberError?: string | undefined;
   /** Why the broker's feed has no SNS subscription to the topic. */

@@ -137,8 +137,8 @@ export function explainDemotion(
     "demoted",
     broker,
     `Broker ${broker} is demoted: it moves the messages of ${key} to ${to}, and delivers none.`,
-    `Consume at ${to}, or move the work back with a planned promotion.`,
-    ["promote", "--planned", "--from", to, "--to", broker],
+    `Consume at ${to}, or end the promotion.`,
+    ["promote", "--end", "--from", broker, "--to", to],
   );
   const links = question.connectors.filter((connector) =>
     canCarryPromotion(connector, { from: broker, to }, destination),

@@ -33,6 +33,7 @@ async function openNetwork(net: SimulatedNetwork) {
     }));
     return {
       ...fake,
+      sns: stubClient(fake.sns, () => ({})),
       config,
       stateStore,
       record: (await readBrokerRecord(stateStore)) ?? fake.record,
