@@ -7,6 +7,7 @@ export const caseNames = [
   "ceilings",
   "fifo",
   "small",
+  "replay",
 ] as const;
 export type CaseName = (typeof caseNames)[number];
 

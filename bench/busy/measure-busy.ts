@@ -8,6 +8,7 @@ import { type BusyOptions, type CaseName, caseNames } from "./cases.ts";
 import { type PlainTraffic, runFold, runFoldInBundle } from "./folds.ts";
 import { type Mix, mainMix } from "./mix.ts";
 import { runMixFolds, runMixInBundle, runMixPromotion } from "./mix-scenarios.ts";
+import { measureReplays } from "./replay.ts";
 import { runBundle, runFifoBacklog, runLateCopies, runQueue, runTopic } from "./scenarios.ts";
 
 type Log = (line: string) => void;
@@ -54,6 +55,7 @@ export async function measureBusy(
     ceilings: () => measureCeilings(bundle, log),
     fifo: () => measureFifoBacklogs(bundle, log),
     small: () => measureSmallStandby(bundle, log),
+    replay: () => measureReplays(log),
   };
   const figures: Figure[] = [];
   for (const name of cases) figures.push(...(await measures[name]()));

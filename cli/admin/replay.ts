@@ -41,7 +41,7 @@ Examples:
   spanmq replay topic://prices --subscription history --since 15d
   spanmq replay topic://prices --from us --since 2026-03-01T09:00Z --until 30m --to queue://rebuild`;
 
-export function addReplayCommand(program: Command): void {
+export function addReplayCommand(program: Command, open: typeof openAdmin = openAdmin): void {
   const command = program
     .command("replay")
     .description("deliver the retained messages of a protected queue or topic again")
@@ -56,7 +56,7 @@ export function addReplayCommand(program: Command): void {
     )
     .option("--client-id <id>", "the client id of that subscription, if it has one")
     .option("--from <broker>", "the broker whose messages to replay, if several have a standby")
-    .action(runReplay);
+    .action((destination, flags) => runReplay(destination, flags, open));
   addRecoveryOptions(command);
   addAdminOptions(command, help);
 }
@@ -71,13 +71,17 @@ function checkName(text: string): string {
   return text.trim();
 }
 
-async function runReplay(destination: string, flags: ReplayFlags): Promise<void> {
+async function runReplay(
+  destination: string,
+  flags: ReplayFlags,
+  open: typeof openAdmin,
+): Promise<void> {
   const { since, until, selector, to, from, clientId: clientID } = flags;
   const { subscription: subscriptionName } = flags;
   if (clientID !== undefined && subscriptionName === undefined)
     throw new CliError("--client-id needs --subscription.", exitCodes.usage);
   const subscription = subscriptionName === undefined ? undefined : { clientID, subscriptionName };
-  const admin = await openAdmin(flags);
+  const admin = await open(flags);
   const request = { destination, since, until, selector, to, from, subscription };
   const target = subscription ? `subscription ${subscriptionName}` : (to ?? destination);
   if (flags.dryRun || !flags.yes) {

@@ -1,7 +1,9 @@
 // What `replay` asks of the standbys for a network subscription, and what it refuses.
-import { expect, test } from "vitest";
+import { Command } from "commander";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { AdminBroker } from "../../admin/brokers/broker.ts";
 import { createAdmin } from "../../admin/connect.ts";
+import { addReplayCommand } from "../../cli/admin/replay.ts";
 import { durableRows, jobRows } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
@@ -39,7 +41,14 @@ function setUp({ input, euInput, euRecord, request }: Scene) {
       if (call.MessageBody === undefined) return { Attributes: {} };
       const job = JSON.parse(call.MessageBody);
       jobs.push(job);
-      const row = { request: job, destinations: [], startedAt: 1, updatedAt: 1 };
+      const count = {
+        destination: job.destination,
+        total: 2,
+        sent: 2,
+        skipped: 0,
+        hasReceipts: true,
+      };
+      const row = { request: job, destinations: [count], startedAt: 1, updatedAt: 1 };
       return jobRows(broker.stateStore).write(job.id, { ...row, phase: "done" }, undefined);
     });
     const upgrade = { from: 13, to: 14, settlesAt: Number.MAX_SAFE_INTEGER };
@@ -54,8 +63,9 @@ function setUp({ input, euInput, euRecord, request }: Scene) {
     ),
   ];
   const base = { destination: "topic://events", subscription: { subscriptionName: "mail" }, since };
-  const replay = () => createAdmin(toNetwork(brokers)).replay({ ...base, ...request });
-  return { jobs, replay, eu: brokers[1] as AdminBroker };
+  const admin = createAdmin(toNetwork(brokers));
+  const replay = () => admin.replay({ ...base, ...request });
+  return { admin, jobs, replay, eu: brokers[1] as AdminBroker };
 }
 
 test("replays both journals until two minutes after the later adoption", async () => {
@@ -78,6 +88,25 @@ test.for([
   expect((await replay()).warning).toContain(warning);
   expect(jobs[0]).toEqual(expect.objectContaining({ until, history: {} }));
 });
+
+test.for([
+  ["--dry-run", /topic:..events at eu +2.*Found 4 messages of us, eu/s],
+  ["--yes", /Sent 4 messages of us, eu to subscription mail/],
+  ["--yes --json", new RegExp(`"sent":4.*"until":${liveAt}`, "s")],
+] as const)(
+  "the command with %s reports both brokers, and the overlap",
+  async ([flags, output]) => {
+    const stdout = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+    const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    onTestFinished(() => void vi.restoreAllMocks());
+    const program = new Command().exitOverride();
+    addReplayCommand(program, async () => setUp({}).admin);
+    const line = `replay topic://events --subscription mail --since 15d ${flags}`;
+    await program.parseAsync(line.split(" "), { from: "user" });
+    expect(stdout.mock.calls.join("")).toMatch(output);
+    expect(stderr.mock.calls.join("")).toMatch(/warning: events from .* can arrive twice/);
+  },
+);
 
 test("leaves the name to a durable subscription that has it", async () => {
   const durable = { clientID: "", subscriptionName: "mail" };

@@ -121,6 +121,7 @@ function visitCopies(
     firstPage: getPageNumber(since),
     lastPage: getPageNumber(until),
     isSentInOrder: isFifoName(to),
+    joinsPages: true,
     select: ({ copies }) => keepFirstStays(job, selectStays(copies, selection).filter(isInRange)),
     visit,
   });

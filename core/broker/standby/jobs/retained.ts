@@ -1,6 +1,7 @@
 import type { DestinationKey } from "../../../destination/destination.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
 import { createPrecedenceTest, orderGroups } from "../../../standby/group-order.ts";
+import type { Cursor } from "../../../standby/jobs.ts";
 import { type DestinationKeys, getDestinationKeys, type Page } from "../../../standby/layout.ts";
 import type { Stay } from "../../../standby/selection.ts";
 import { type ListedPage, listPages, type PageRange } from "../journal/list-pages.ts";
@@ -19,12 +20,16 @@ export interface Scan<S extends Stay> extends ScanRange {
   readonly destination: DestinationKey;
   /** The copies are sent to a FIFO queue. */
   readonly isSentInOrder: boolean;
+  /** A visit can span pages, so that a quiet destination does not cost round trips per minute. */
+  readonly joinsPages?: true;
   /** The scan also stops at this time. */
   readonly deadline?: number | undefined;
   /** Must give the same stays in each step of the job, because the cursor counts them. */
   select(page: Page): readonly S[] | Promise<readonly S[]>;
   visit(stays: readonly S[]): Promise<void>;
 }
+
+type ReadPage<S> = readonly [page: number, stays: readonly S[]];
 
 /** A FIFO group takes one call per message, and a batch must not outlast the invocation. */
 const maxFifoBatch = 100;
@@ -42,25 +47,27 @@ export async function scanCopies<S extends Stay>(
   const hasTimeLeft = (): boolean =>
     context.hasTimeLeft() && context.clock() < (scan.deadline ?? Infinity);
 
-  async function visitPage(page: number, stays: readonly S[]): Promise<boolean> {
-    let offset = page === start?.page ? start.offset : 0;
-    const maxItems = scan.isSentInOrder ? maxFifoBatch : undefined;
-    for (const batch of room.toStayBatches(stays.slice(offset), maxItems)) {
+  async function visitTogether(pages: readonly ReadPage<S>[]): Promise<boolean> {
+    const [firstPage] = pages[0] as ReadPage<S>;
+    const [lastPage] = pages.at(-1) as ReadPage<S>;
+    let visited = firstPage === start?.page ? start.offset : 0;
+    const left = pages.flatMap(([, stays], index) => stays.slice(index === 0 ? visited : 0));
+    for (const batch of room.toStayBatches(left, scan.isSentInOrder ? maxFifoBatch : undefined)) {
       if (!hasTimeLeft()) return false;
       await scan.visit(batch);
-      offset += batch.length;
-      bookmark.write({ cursor: { page, offset } });
+      visited += batch.length;
+      bookmark.write({ cursor: toCursor(pages, visited) });
       await job.saveIfDue();
     }
-    bookmark.write({ cursor: { page: page + (scan.isNewestFirst ? -1 : 1), offset: 0 } });
+    bookmark.write({ cursor: { page: lastPage + (scan.isNewestFirst ? -1 : 1), offset: 0 } });
     await job.saveIfDue();
     return true;
   }
 
   async function visitPages(batch: readonly ListedPage[]): Promise<boolean> {
-    const reads = batch.map(({ page }) => readInOrder(job, scan, keys, page));
-    for (const [page, stays] of await Promise.all(reads))
-      if (!(await visitPage(page, stays))) return false;
+    const pages = await Promise.all(batch.map(({ page }) => readInOrder(job, scan, keys, page)));
+    for (const together of scan.joinsPages ? [pages] : pages.map((page) => [page]))
+      if (!(await visitTogether(together))) return false;
     return true;
   }
 
@@ -74,6 +81,12 @@ export async function scanCopies<S extends Stay>(
   }
   bookmark.write({});
   return true;
+}
+
+/** Returns the place after the first `offset` stays of some pages. */
+function toCursor([first, ...later]: readonly ReadPage<Stay>[], offset: number): Cursor {
+  const [page, { length }] = first as ReadPage<Stay>;
+  return offset > length && later.length > 0 ? toCursor(later, offset - length) : { page, offset };
 }
 
 /** Lists the pages that a scan has left, in its order. */
@@ -99,7 +112,7 @@ async function readInOrder<S extends Stay>(
   scan: Scan<S>,
   keys: DestinationKeys,
   page: number,
-): Promise<readonly [number, readonly S[]]> {
+): Promise<ReadPage<S>> {
   const read = async (each: number): Promise<readonly S[]> => {
     const stored = await readPage(objects, keys, each);
     return stored ? scan.select(stored) : [];
