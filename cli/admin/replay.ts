@@ -38,7 +38,7 @@ subscription that only the primary has gets the messages with new ids, and witho
 
 Examples:
   spanmq replay queue://orders.new --from us --since 2h --dry-run
-  spanmq replay topic://prices --subscription history --since 15d
+  spanmq replay topic://prices --subscription charts --since 15d
   spanmq replay topic://prices --from us --since 2026-03-01T09:00Z --until 30m --to queue://rebuild`;
 
 export function addReplayCommand(program: Command, open: typeof openAdmin = openAdmin): void {
