@@ -1,13 +1,15 @@
 // Runs each example that is a CDK app, as `spanmq dev` would.
 import { cpSync, existsSync, globSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, delimiter, dirname, join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { defaultRegions, renderNetwork } from "../../cli/project/project-template.ts";
 import { connect } from "../../client/index.ts";
 import { type LocalApp, startNetwork } from "../../local/index.ts";
 import { createAppProject } from "../local/app/project.ts";
+import { dayMs } from "../support/durations.ts";
 import { longWait } from "../support/eventually.ts";
 import { runsReleaseTests } from "../support/release-only.ts";
+import { startExample } from "./start-example.ts";
 
 interface Flow {
   readonly start: (app: LocalApp) => Promise<unknown>;
@@ -19,7 +21,7 @@ const post = (app: LocalApp, path: string, body: string | Uint8Array<ArrayBuffer
   fetch(`${app.outputs.Us?.ApiUrl}${path}`, { method: "POST", body });
 const send = async (app: LocalApp, queue: string) => (await app.connect("us")).send(queue, body);
 
-/** The other examples have only containers, which do not run locally. */
+/** `checkout` has its own story. The other examples have only containers, which do not run locally. */
 const flows: Record<string, Flow> = {
   service: { start: (app) => post(app, "", body), prints: ["billed 25"] },
   orders: {
@@ -27,6 +29,7 @@ const flows: Record<string, Flow> = {
       await post(app, "orders", body);
       await post(app, "orders/o-1/attachments", new Uint8Array(3_000_000));
       await app.tickNow("us");
+      await app.skipTime(dayMs);
     },
     prints: ["invoiced 25", "archived 3000000", "reminded ada", "tracked o-1"],
   },
@@ -56,7 +59,6 @@ for (const file of globSync("examples/*/app.{ts,mjs}")) {
       const lines: string[] = [];
       await using app = await startNetwork({
         app: folder,
-        environment: { REMINDER_DELAY_MS: "1000" },
         onHandlerOutput: (line) => lines.push(line),
       });
       expect(await app.waitForRouting(120_000)).toEqual([]);
@@ -69,3 +71,12 @@ for (const file of globSync("examples/*/app.{ts,mjs}")) {
     400_000,
   );
 }
+
+test("checkout's story passes its own checks", { timeout: 400_000 }, async () => {
+  const { folder } = createAppProject({});
+  cpSync("examples/checkout", folder, { recursive: true });
+  const PATH = [dirname(process.execPath), process.env.PATH].join(delimiter);
+  const story = startExample("checkout/story.mjs", folder, { PATH }, "operator");
+  expect(await story.exitCode, story.output()).toBe(0);
+  expect(story.output()).toContain("expired o-5");
+});

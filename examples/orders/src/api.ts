@@ -5,7 +5,7 @@ import { Order, orderPlaced, queues } from "./order.ts";
 import { log, tracer } from "./telemetry.ts";
 
 const oneDayMs = 24 * 60 * 60_000;
-const { ONCE_TABLE = "once", ORDERS_TABLE = "orders", REMINDER_DELAY_MS = oneDayMs } = process.env;
+const { ONCE_TABLE = "once", ORDERS_TABLE = "orders" } = process.env;
 
 export const api = new Hono();
 
@@ -22,7 +22,7 @@ api.post("/orders", async (c) => {
       const Item = { id: { S: order.id }, order: { S: JSON.stringify(order) } };
       tx.write({ Put: { TableName: ORDERS_TABLE, Item } });
       tx.send(queues.orders, order);
-      tx.send(queues.reminders, order, { delayMs: Number(REMINDER_DELAY_MS) });
+      tx.send(queues.reminders, order, { delayMs: oneDayMs });
       tx.publish(orderPlaced, order);
     },
     { table: ONCE_TABLE, id: order.id, fingerprint: order },

@@ -4,10 +4,10 @@ import { GetItemCommand, ListTablesCommand } from "@aws-sdk/client-dynamodb";
 import { connectAdmin } from "spanmq/admin";
 import { startNetwork } from "spanmq/testing";
 
+const oneDayMs = 24 * 60 * 60_000;
 const output = [];
 const network = await startNetwork({
   app: ".",
-  environment: { REMINDER_DELAY_MS: "2000" },
   onHandlerOutput(line) {
     output.push(line);
     process.stdout.write(`${line}\n`);
@@ -19,6 +19,7 @@ const url = `${network.outputs.Us.ApiUrl}orders`;
 await fetch(url, toRequest("o-1"));
 await fetch(url, toRequest("o-1"));
 await fetch(`${url}/o-1/attachments`, { method: "POST", body: new Uint8Array(3_000_000) });
+await network.skipTime(oneDayMs);
 await waitFor("invoiced 25 for o-1", "archived 3000000 bytes", "reminded ada@example.com of o-1");
 await waitFor("tracked o-1");
 // This runs the outbox sweep, and rejects if that fails.
@@ -30,7 +31,6 @@ Object.assign(process.env, network.environmentFor("us-east-1"), {
   SPANMQ_BROKER: "us",
   ONCE_TABLE: await findTable("us-east-1", "Once"),
   ORDERS_TABLE: await findTable("us-east-1", "Orders"),
-  REMINDER_DELAY_MS: "2000",
 });
 const { api } = await import("./src/api.ts");
 network.fail("us", { service: "lambda" });
@@ -40,6 +40,7 @@ network.fail("us");
 const env = network.environmentFor("eu-west-1");
 const admin = await connectAdmin({ network: "orders", broker: "eu", env });
 await admin.promote({ from: "us", to: "eu" });
+await network.skipTime(oneDayMs);
 await waitFor("invoiced 25 for o-2", "reminded ada@example.com of o-2", "tracked o-2");
 
 const TableName = await findTable("eu-west-1", "Accounts");
