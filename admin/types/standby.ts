@@ -103,6 +103,8 @@ export interface RecoveryResult {
    * those of `sync` sends have a copy. Absent if there are none, or SQS does not answer at `from`.
    */
   readonly unrouted?: number;
+  /** Set if the end of a forced promotion, or a later promotion, has stopped its recovery. */
+  readonly stopped?: true;
   /** What a running operation waits for. Only `onProgress` gets it. */
   readonly waitingFor?: string;
   /** Set if a planned promotion, or the end of a promotion, moves the homes of FIFO queues. */

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { countWaiting, formatWaiting } from "../../admin/status/totals.ts";
 import { formatStatus } from "../../cli/admin/status.ts";
 import { brokerId } from "../../core/ids.ts";
+import { toFunctionArn } from "../../local/resources/lambda.ts";
 import { getAddresses, regions } from "../combinations/network.ts";
 import { startPair, synthesisePair } from "../outages/unattended/pair.ts";
 import { minuteMs } from "../support/durations.ts";
@@ -42,6 +43,26 @@ test("hides no message behind probes that the peer's queue has refused", async (
   for (let i = 0; i < 8; i++) aws.perform(call);
   await sleep(3 * minuteMs);
   expect(countWaiting(await admin.status()).inLinks).toBe(8 + latestProbe);
+});
+
+test("hides no message behind probes that dispatch has taken while only control is down", async () => {
+  const { aws, admin, open, send } = await startPair(stacks);
+  const eu = await open("eu");
+  await eu.consume("exports", () => {});
+  await sleep(minuteMs);
+  aws.throttledFunctions.add(toFunctionArn("spanmq-shop-eu-control", regions.eu));
+  aws.interfere(({ operation, region, input }) =>
+    region === regions.eu && operation.startsWith("SendMessage") && /exports$/.test(input.QueueUrl)
+      ? new Error("down")
+      : undefined,
+  );
+  await send("exports", ..."abcdefgh");
+  await sleep(5 * minuteMs);
+  const { links } = await admin.status();
+  expect(links.find(({ to }) => to === "eu")?.inbound).toBe(8);
+  aws.throttledFunctions.clear();
+  aws.interfere();
+  await eu.close();
 });
 
 test("does not show a broker that it cannot read as empty", async () => {

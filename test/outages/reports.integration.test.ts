@@ -1,14 +1,16 @@
 // What `promote` and a client say during an incident must be true.
 import { expect, test } from "vitest";
-import { jobRows } from "../../core/broker/state/rows.ts";
 import { openNetwork } from "../../admin/brokers/network.ts";
 import { createAdmin } from "../../admin/connect.ts";
 import { connect } from "../../client/index.ts";
+import { jobRows } from "../../core/broker/state/rows.ts";
+import { toFunctionArn } from "../../local/resources/lambda.ts";
 import { regions } from "../combinations/network.ts";
 import { startVerifyWorld } from "../combinations/verify-world.ts";
 import { minuteMs } from "../support/durations.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 
+const pair = { from: "us", to: "eu" };
 const promote = ["promote", "--from", "us", "--to", "eu"];
 
 async function startWorld() {
@@ -23,6 +25,17 @@ async function startWorld() {
   const network = await openNetwork({ network: "shop", brokers });
   const jobs = jobRows((await network.open("eu")).stateStore);
   return { ...world, admin: createAdmin(network), jobs };
+}
+
+type World = Awaited<ReturnType<typeof startWorld>>;
+
+/** Starts the command, and ends the promotion as soon as its job has decided. */
+async function promoteAndEnd({ run, admin, jobs }: World, afterMs: number) {
+  const promoting = run(...promote, "--all", "--yes");
+  while (!(await jobs.list()).some(({ value }) => value.phase === "sending")) await sleep(100);
+  await sleep(afterMs);
+  await admin.endPromotion(pair);
+  return promoting;
 }
 
 test("names the paused queues that a promotion fills, and no other", async () => {
@@ -44,6 +57,32 @@ test("says that --end has ended a promotion only if one was in effect", async ()
   await run(...promote, "--planned", "--yes");
   expect((await run(...promote, "--end")).stdout).toMatch(/^Ended the promotion\./);
   expect((await run(...promote, "--end")).stdout).toMatch(/^No promotion was in effect\./);
+});
+
+test("says that --end has stopped a recovery", async () => {
+  const { stdout, stderr } = await promoteAndEnd(await startWorld(), 1_000);
+  expect(stdout).toMatch(/^The recovery was stopped after it had sent \d/);
+  expect(stderr).not.toContain("To let us serve");
+});
+
+test("does not say that a promotion changed nothing once it has decided", async () => {
+  const world = await startWorld();
+  world.aws.throttledFunctions.add(toFunctionArn("spanmq-shop-eu-control", regions.eu));
+  const ending = promoteAndEnd(world, 0);
+  while (!(await world.jobs.list()).some(({ value }) => value.state?.isCancelled)) await sleep(100);
+  world.aws.throttledFunctions.clear();
+  expect((await ending).stderr).toMatch(/cancelled .*Any messages that have moved stay there/);
+});
+
+test("does not explain unread copies with a primary that is down", async () => {
+  const { aws, run } = await startWorld();
+  aws.interfere(({ operation, input }) =>
+    operation === "PollQueue" && /journal/.test(input.queueArn) ? "hangs" : undefined,
+  );
+  await run("send", "orders", "unread", "--broker", "us");
+  aws.fail(regions.us, "error");
+  const { stderr } = await run(...promote, "--all", "--dry-run");
+  expect(stderr).toMatch(/still unread.* even if us is down/);
 });
 
 test("warns alike of each unprotected send and publish", async () => {

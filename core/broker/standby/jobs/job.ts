@@ -108,9 +108,9 @@ export async function flushJournal(
   }
   if (left > 0 && (await mayLackHistory(job))) return false;
   const warning =
-    `${left} batches of copies or receipts were still unread. That is normal while ${request.from} is ` +
-    "running, or other brokers send to it. Otherwise check the event source mappings of function " +
-    own.standbyRole;
+    `${left} batches of copies or receipts were still unread. Clients and other brokers can add ` +
+    `more even if ${request.from} is down. If nothing sends or consumes its messages, check the ` +
+    `event source mappings of function ${own.standbyRole}`;
   job.resetWait();
   job.updateRecord({
     state: { ...(left > 0 && { warning }), ...job.state, [field]: context.clock() },
