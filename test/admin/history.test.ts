@@ -8,6 +8,7 @@ import { durableRows, jobRows } from "../../core/broker/state/rows.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import type { DestinationKey } from "../../core/destination/destination.ts";
 import { getDurableId } from "../../core/destination/durable-queue.ts";
+import { connectionId } from "../../core/ids.ts";
 import type { JobRequest } from "../../core/standby/jobs.ts";
 import { toConsumer } from "../../core/standby/subscriptions.ts";
 import { createFakeBroker, region, type SqsInput, toNetwork } from "./fake-broker.ts";
@@ -112,7 +113,8 @@ test("leaves the name to a durable subscription that has it", async () => {
   const durable = { clientID: "", subscriptionName: "mail" };
   const consumer = toConsumer({ durable, destination: "topic://events" as DestinationKey });
   const { jobs, replay, eu } = setUp({ request: { from: "us" } });
-  await durableRows(eu.stateStore).write(getDurableId(durable), { consumer, madeAt: 1 }, undefined);
+  const row = { consumer, madeAt: 1, takenBy: connectionId("subscriber") };
+  await durableRows(eu.stateStore).write(getDurableId(durable), row, undefined);
   await replay();
   expect(jobs).toMatchObject([{ job: "replay-subscription" }]);
 });

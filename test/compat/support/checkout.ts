@@ -10,6 +10,7 @@ interface KnownModules {
   "cli/program.ts": typeof import("../../../cli/program.ts");
   "client/index.ts": typeof import("../../../client/index.ts");
   "core/config/network.ts": typeof import("../../../core/config/network.ts");
+  "core/standby/job-request.ts": typeof import("../../../core/standby/job-request.ts");
   "gateway/index.ts": typeof import("../../../gateway/index.ts");
   "infra/access/policy-document.ts": typeof import("../../../infra/access/policy-document.ts");
   "infra/config/topology.ts": typeof import("../../../infra/config/topology.ts");
