@@ -52,6 +52,13 @@ test("an index links to every page in docs", () => {
   expect(unlisted).toEqual([]);
 });
 
+test("the index of the examples links to every folder", () => {
+  const linked = listLinks("examples/README.md").map(({ file }) => file);
+  const examples = new Set(listFiles("examples/*/*").map((file) => dirname(file)));
+  expect(examples).toContain("examples/service");
+  expect([...examples].filter((folder) => !linked.includes(folder))).toEqual([]);
+});
+
 test("no page imports a file by its .ts extension, which a stock CDK project rejects", () => {
   const imports = pages.flatMap((page) =>
     findAll(readFileSync(page, "utf8"), /(?:from |import[ (])["'](\.[^"']+\.ts)["']/g).map(
