@@ -3,6 +3,7 @@ import { splitComposite } from "../../core/destination/composite.ts";
 import { hasReplaced } from "../../core/standby/client/holding.ts";
 import { isOutage } from "../errors/outage.ts";
 import { listMeanings } from "../producer/cancel.ts";
+import { mayContinueWithout } from "../standby/pending-markers.ts";
 import type { Candidate } from "./candidate.ts";
 import { FailoverError } from "./errors.ts";
 import type { BrokerSelection } from "./selection.ts";
@@ -39,6 +40,7 @@ export async function cancelEverywhere(
 /**
  * Omits a failed broker that is the active one's primary or standby for the whole destination. The
  * active broker's cancellation writes there too, with a short wait, and decides if silence rejects.
+ * If it need not reject, the partner is always omitted, because its failure may not be known yet.
  */
 export function listBrokersToAsk(
   { candidates, active }: BrokerSelection,
@@ -55,6 +57,8 @@ export function listBrokersToAsk(
   );
   return candidates.filter(({ broker, failure }) => {
     const partner = partners.find((id) => id === broker);
-    return !partner || (failure === undefined && !hasReplaced(watch.latest, partner));
+    if (!partner) return true;
+    if (failure !== undefined || hasReplaced(watch.latest, partner)) return false;
+    return !mayContinueWithout(watch.latest, partner, parts);
   });
 }

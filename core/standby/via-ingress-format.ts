@@ -1,4 +1,10 @@
 import * as z from "zod";
+import {
+  type Destination,
+  parseDestination,
+  toDestinationKey,
+} from "../destination/destination.ts";
+import type { BrokerId } from "../ids.ts";
 import { decodeDirectCopy, type LocalContext } from "../message/decode/decode.ts";
 import type { Message, TransportRecord, WireMessage } from "../message/message.ts";
 import {
@@ -7,15 +13,16 @@ import {
   readTextAttribute,
   toTextAttribute,
 } from "../message/wire/attributes.ts";
-import { recordSchema } from "../message/wire/schema.ts";
+import { idSchema, recordSchema } from "../message/wire/schema.ts";
 import { parseJson, toXmlSafeJson } from "../message/wire/text.ts";
 import { onFirstUse } from "../on-first-use.ts";
 import type { Receipt } from "./entries.ts";
 import { decodeRecord } from "./record-format.ts";
 
 /**
- * A client that cannot reach a standby sends its receipts, and the copies of its direct sends, to
- * its own broker's ingress queue. The broker passes them on. This attribute marks such a message.
+ * A client that cannot reach a standby sends its receipts, its cancellations and the copies of its
+ * direct sends to its own broker's ingress queue. The broker passes them on. This attribute marks
+ * such a message.
  */
 const markerAttribute = "SpanMQ.relay";
 
@@ -59,6 +66,38 @@ export function decodeCopyViaIngress(
   const sent = { ...record, attributes, body: record.body.slice(line.length + 1) };
   const arrival = decodeDirectCopy(sent, { self, hash, verify: () => "invalid" });
   return arrival.arrival === "message" ? arrival.message : undefined;
+}
+
+/** Asks a broker to copy one of its cancellation markers to a partner. */
+export interface PendingMarker {
+  readonly partner: BrokerId;
+  readonly id: string;
+  readonly destination: Destination;
+}
+
+const pendingMarkerSchema = /* @__PURE__ */ onFirstUse(() =>
+  z.object({ partner: idSchema<BrokerId>(), id: z.string().max(64), destination: z.string() }),
+);
+
+/**
+ * Encodes the request for the ingress queue, and for the queue of pending copies. No attribute names
+ * a destination or a journal, so 0.13 can deliver it to nobody.
+ */
+export function encodePendingMarker({ partner, id, destination }: PendingMarker): WireMessage {
+  return {
+    body: toXmlSafeJson({ partner, id, destination: toDestinationKey(destination) }),
+    attributes: { [markerAttribute]: toTextAttribute("cancellation") },
+  };
+}
+
+/** Returns `undefined` for any other record. */
+export function decodePendingMarker(wire: WireMessage): PendingMarker | undefined {
+  if (!isMarked(wire) || readTextAttribute(wire.attributes, markerAttribute) !== "cancellation")
+    return undefined;
+  const fields = pendingMarkerSchema().safeParse(parseJson(wire.body)).data;
+  if (!fields) return undefined;
+  const destination = parseDestination(fields.destination);
+  return "fault" in destination ? undefined : { ...fields, destination };
 }
 
 /**

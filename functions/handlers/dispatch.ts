@@ -7,7 +7,7 @@ import { FeedProgress } from "../../core/broker/dispatch/intake/feed-progress.ts
 import { dispatchBatch } from "../../core/broker/dispatch/intake/intake.ts";
 import { deadLetterOldRetries } from "../../core/broker/messages/retention.ts";
 import type { PolledSource } from "../../core/broker/messages/source.ts";
-import { retryPendingCopies } from "../../core/broker/standby/copies/pending.ts";
+import { retryPendingRecords } from "../../core/broker/standby/copies/markers.ts";
 import type { JournalWritePorts } from "../../core/broker/standby/copies/ports.ts";
 import type { WireDrainRequest } from "../../core/model/event-schema.ts";
 import { fromWireDrainRequest } from "../../core/model/events.ts";
@@ -56,7 +56,7 @@ export function createDispatchHandler(
       const records = event.Records.map(fromLambdaRecord);
       // A deployment starts polling a new queue before it stores the configuration that names it.
       const routing = ports.resolveSource(first.eventSourceARN).then((source) => {
-        if (source.kind === "pending-copies") return retryPendingCopies(ports, records);
+        if (source.kind === "pending-copies") return retryPendingRecords(ports, records);
         if (source.kind === "exhausted")
           return dispatchExhausted(ports, source.redrive, records, clock(), hasTimeLeft);
         const batch = dispatchBatch(ports, source, records, clock(), hasTimeLeft);

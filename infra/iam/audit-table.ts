@@ -35,15 +35,24 @@ export function createRouteTablePolicy(
   });
 }
 
-/** Extends the audit table's policy, so that a partner's clients in another account can cancel. */
+/** Extends the audit table's policy, so that a partner's dispatch and clients can write markers. */
 export function admitPartners(
   { local }: Topology,
   policy: PolicyDocument | undefined,
 ): PolicyDocument | undefined {
-  const accounts = new Set(local.partners?.brokers.map(({ location }) => location.account));
-  accounts.delete(local.location.account);
-  if (accounts.size === 0) return policy;
+  const partners = local.partners?.brokers ?? [];
+  if (partners.length === 0) return policy;
   const document = policy ?? new PolicyDocument();
+  const retries = allowRoles({
+    actions: ["dynamodb:UpdateItem"],
+    resource: local.tableArn(local.auditTable),
+    roleArns: partners.map((partner) => partner.roleArn(partner.dispatchRole)),
+    conditions: allMarkersCondition,
+  });
+  document.addStatements(retries.copy({ sid: "AdmitRetries" }));
+  const accounts = new Set(partners.map(({ location }) => location.account));
+  accounts.delete(local.location.account);
+  if (accounts.size === 0) return document;
   document.addStatements(
     new PolicyStatement({
       sid: "AdmitCancellations",

@@ -7,6 +7,7 @@ import { getPlanLink } from "../../routing/plan.ts";
 import { listProtectingStays, type StayFields } from "../../standby/stay.ts";
 import {
   decodeCopyViaIngress,
+  decodePendingMarker,
   decodeReceiptsViaIngress,
 } from "../../standby/via-ingress-format.ts";
 import type { BrokerIdentity } from "../identity.ts";
@@ -25,8 +26,8 @@ export { holdUntilDemoted } from "./promotion/notice.ts";
 
 /**
  * Adds the receipts and copies that clients could not send to a standby to the batch's journal
- * entries. They then wait with the pending copies. Returns the outcomes of their records, and the
- * other records.
+ * entries. They then wait with the pending copies, as do the clients' cancellations. Returns the
+ * outcomes of their records, and the other records.
  */
 export function passOnClientEntries(
   ports: CollectorPorts,
@@ -40,7 +41,10 @@ export function passOnClientEntries(
     const mayPassOn =
       source.kind === "ingress" &&
       !(copies.isEnabled && isForeignBridge(copies.self, record.senderId));
-    if (!mayPassOn || !(passOnCopy(ports, record) || passOnReceipts(copies, record))) {
+    const isPassedOn =
+      mayPassOn &&
+      (passOnCopy(ports, record) || passOnMarker(copies, record) || passOnReceipts(copies, record));
+    if (!isPassedOn) {
       routable.push(record);
       continue;
     }
@@ -48,6 +52,13 @@ export function passOnClientEntries(
     passedOn.push({ ref: record.ref, action: "delete", steps: [] });
   }
   return { routable, passedOn };
+}
+
+/** Returns false unless the record has a cancellation. */
+function passOnMarker(copies: CopyCollector, record: TransportRecord): boolean {
+  const marker = decodePendingMarker(record);
+  if (marker) copies.passOnMarker(marker);
+  return marker !== undefined;
 }
 
 /** Returns false unless the record has receipts. */

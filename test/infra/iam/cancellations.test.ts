@@ -50,10 +50,19 @@ test.for([
   expect(listAccess(broker, selection)).toEqual(expected);
 });
 
-test("an audit table admits the markers of a partner in another account", () => {
-  expect(admitPartners(describeBroker("eu"), undefined)).toBeUndefined();
+test("an audit table admits the markers of a partner's dispatch, and of another account's clients", () => {
+  const retries = {
+    Action: "dynamodb:UpdateItem",
+    Condition: {
+      ArnLike: { "aws:PrincipalArn": ["arn:aws:iam::111111111111:role/spanmq-shop-us-dispatch"] },
+      "ForAllValues:StringLike": { "dynamodb:LeadingKeys": ["cancelled|*"] },
+    },
+  };
+  const inAccount = admitPartners(describeBroker("eu"), undefined);
+  expect(new Stack().resolve(inAccount).Statement).toMatchObject([retries]);
   const policy = admitPartners(describeBroker("eu", { account: "222222222222" }), undefined);
   expect(new Stack().resolve(policy).Statement).toMatchObject([
+    retries,
     {
       Action: "dynamodb:UpdateItem",
       Principal: { AWS: { "Fn::Join": ["", expect.arrayContaining([":iam::111111111111:root"])] } },

@@ -1,6 +1,6 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { mayJournal } from "../../../config/journal-writers.ts";
-import { findStandby } from "../../../config/standby.ts";
+import { findStandby, listWrittenJournals } from "../../../config/standby.ts";
 import {
   type Destination,
   toDestination,
@@ -13,6 +13,7 @@ import { listCopiedSubscriptions } from "../../../standby/client/copies.ts";
 import type { Receipt } from "../../../standby/entries.ts";
 import { awaitsCopyStart, type NewStandbys } from "../../../standby/new-standbys.ts";
 import { getStayName, type StayFields, type StayName } from "../../../standby/stay.ts";
+import { encodePendingMarker, type PendingMarker } from "../../../standby/via-ingress-format.ts";
 import { listFormerCopies } from "./former-copies.ts";
 import type { CopyPorts } from "./ports.ts";
 import { type JournalBatch, writeBatch } from "./write.ts";
@@ -144,6 +145,16 @@ export class CopyCollector {
   passOn(receipt: Receipt): void {
     const destination = toDestination(receipt.destination);
     this.#findBatch(this.self, { destination })?.entries.push(receipt);
+  }
+
+  /** Starts to store a client's cancellation as pending, so that a silent partner delays no batch. */
+  passOnMarker(marker: PendingMarker): void {
+    const { standby } = this.#ports;
+    if (!standby || !this.config || listWrittenJournals(this.config).length === 0) return;
+    const adding = standby.pendingCopies.add([encodePendingMarker(marker)]);
+    this.#writes.push(
+      adding.then((results) => results.find((each) => each.status !== "accepted")?.why, String),
+    );
   }
 
   /** Starts to send the entries of some primaries, or of all. */
