@@ -127,6 +127,16 @@ test("a failover connection cancels without its standby, and after it has moved 
   expect(await receive("us", 3)).toEqual(["unpaid"]);
 });
 
+test("a failover connection cancels a name without a scheme while its standby hangs", async () => {
+  const { aws, sender, hasMarker } = await start();
+  const brokers = [sender.at("us"), sender.at("eu")];
+  await using client = await connect({ ...sender.options, brokers });
+  const id = await client.send("timeouts", "paid", after(30));
+  aws.fail(regions.eu, "hang");
+  await client.cancelScheduled("timeouts", id);
+  expect(hasMarker("us", id)).toBe(true);
+});
+
 test("a promoted broker tells the lost one, which may be promoted later", async () => {
   const { aws, admin, eu, receive, loseAndPromote } = await start();
   const id = await eu.send(timeouts, "paid", after(20));

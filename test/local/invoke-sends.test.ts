@@ -120,6 +120,21 @@ test("a given fake decides conditions, and keeps commits between invocations", a
   await expect(invokeHandler(book, {}, pending)).rejects.toThrow("await createFakeConnection");
 });
 
+test("an empty refusal acknowledges a timeout whose condition has failed", async () => {
+  const connection = await createFakeConnection({ failsCondition: () => true });
+  const expire = transactional(
+    ({ text }, tx) => {
+      tx.write(put);
+      tx.publish("expired", text);
+      tx.onConditionFailed(() => {});
+    },
+    { table: "once" },
+  );
+  const event = createQueueEvent("timeouts", [{ body: "o-1" }]);
+  const result = await invokeHandler(createHandler(expire), event, { connection });
+  expect(result).toEqual({ retried: [], deadLetters: [] });
+});
+
 test("records a reply, a batch handler's sends, and a send after event.consume", async () => {
   const event = createQueueEvent("jobs", [{ id: "m", body: "", replyTo: "queue://answers" }]);
   const handlers = [

@@ -12,6 +12,7 @@ const jobs: Job[] = [
   { by: "sender", steps: ["direct"] },
   { by: "sender", steps: ["topic", "large", "fifo", "fifo", "routed"] },
   { by: "sender", steps: ["large", "large", "routed"] },
+  { by: "sender", steps: ["cancel", "cancel", "routed"] },
   { by: "consumer", steps: [] },
   { by: "consumer", steps: ["large", "direct"] },
   { by: "consumer", steps: ["routed"], connects: true },
