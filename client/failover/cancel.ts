@@ -3,7 +3,7 @@ import { splitComposite } from "../../core/destination/composite.ts";
 import { hasReplaced } from "../../core/standby/client/holding.ts";
 import { isOutage } from "../errors/outage.ts";
 import { listMeanings } from "../producer/cancel.ts";
-import { mayContinueWithout } from "../standby/pending-markers.ts";
+import { mayContinueWithout } from "../producer/pending-markers.ts";
 import type { Candidate } from "./candidate.ts";
 import { FailoverError } from "./errors.ts";
 import type { BrokerSelection } from "./selection.ts";
