@@ -164,6 +164,22 @@ test("waits for the copies that a standby has refused", async () => {
   expect(mail).toEqual(["pending"]);
 });
 
+test("waits for the copies that a standby has not stored yet", async () => {
+  const { aws, publish, collect, deploy, replay } = await start();
+  aws.interfere(({ operation, region, input }) => {
+    if (operation === "PutObject" && region === regions.eu && input.Key.includes("segment"))
+      throw new Error("S3 is unavailable");
+  });
+  await publish("us", "unread");
+  await sleep(minuteMs);
+  await deploy(after);
+  await expect(replay()).rejects.toThrow("broker eu to read its copies");
+  aws.interfere();
+  const mail = await collect("mail");
+  await sleep(8 * minuteMs);
+  expect(mail).toEqual(["unread"]);
+});
+
 test("names a hanging broker, and replays its events with from and until", async () => {
   const { aws, publish, collect, deploy, replay } = await start();
   await publish("us", "at us");

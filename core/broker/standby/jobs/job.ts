@@ -119,12 +119,18 @@ export async function flushJournal(
 }
 
 /** Whether the unread records can hold events of a subscription's history, which would leave a gap. */
-async function mayLackHistory({ context, request, record }: Job): Promise<boolean> {
+async function mayLackHistory(job: Job): Promise<boolean> {
+  const { context, request, record } = job;
   if (request.job === "promote" || !request.history || request.isDryRun) return false;
   const { stateStore, clock } = context;
   const { foldedUpTo = 0 } = (await journalRows(stateStore).read(request.from))?.value ?? {};
-  if (foldedUpTo < Math.min(request.until, record.startedAt)) return true;
-  return mayHideRecords(context, request.from, (await readDowntimeEnd(stateStore, clock())) ?? 0);
+  if (foldedUpTo < Math.min(request.until, record.startedAt)) {
+    job.updateState({ behindAt: clock() });
+    return true;
+  }
+  // Newer records pass those whose batch has failed.
+  const downtimeEnd = (await readDowntimeEnd(stateStore, clock())) ?? 0;
+  return mayHideRecords(context, request.from, Math.max(job.state.behindAt ?? 0, downtimeEnd));
 }
 
 /** Call it first in a step. Steps are seconds apart, so a gap shows even a brief outage. */
