@@ -40,7 +40,10 @@ export interface FlowExplanation {
 /** A working path to one broker, or else the path that needs the fewest changes. */
 export interface FlowRoute {
   readonly to: string;
-  /** The brokers in order, including both ends. Empty if no links lead there. */
+  /**
+   * The brokers in order, including both ends. Empty if no links lead there. It starts at a
+   * neighbour of `from` if earlier messages are stuck there.
+   */
   readonly path: readonly string[];
   readonly flows: boolean;
   readonly causes: readonly FlowCause[];

@@ -155,10 +155,11 @@ function explainFlow(
       return { ...cause, fix: adviseOnUnreachable(unread) };
     return cause.link ? { ...cause, linkName: findLinkName(cause.link, connectors) } : cause;
   }
-  const allRoutes = explainRoutes(question).map((route) => ({
+  const completeRoute = (route: FlowRoute): FlowRoute => ({
     ...route,
     causes: route.causes.map(complete).concat(note ?? []),
-  }));
+  });
+  const allRoutes = explainRoutes(question).map(completeRoute);
   const originConfig = brokers.get(question.from)?.config ?? {};
   const followed = listSubscriptionsTo(originConfig, message.destination).flatMap(
     (subscription) => {
@@ -177,6 +178,8 @@ function explainFlow(
     ...followed,
   ];
   const routes = flows.flatMap((flow) => flow.routes);
+  if (scope === "one broker" && routes.every((route) => route.flows))
+    routes.push(...traceStranded(question).map(completeRoute));
   return {
     destination: toDestinationKey(message.destination),
     from,
@@ -236,6 +239,24 @@ function summarize(
     `${isStuck ? "New messages" : "Messages"}${sample} for ${toDestinationKey(message.destination)} at ${from} ` +
     `${clauses.join(", but ")}.${backlog}`
   );
+}
+
+/**
+ * Finds the neighbours at which earlier messages wait for a stopped or failing link, although new
+ * ones no longer go there. The end of a promotion can leave them at the standby.
+ */
+function traceStranded(question: RouteQuestion): FlowRoute[] {
+  const { from, brokers, connectors, message } = question;
+  return [...brokers].flatMap(([id, { depth, consumers, config }]) => {
+    const isNeighbour = connectors.some((each) => each.from === from && each.to === id);
+    if (!isNeighbour || !depth?.waiting || consumers.length > 0) return [];
+    if (findHomedQueue(config, message.destination)) return [];
+    const routes = explainRoutes({ ...question, from: id });
+    if (routes.some(({ flows }) => flows)) return [];
+    return routes.filter(({ causes }) =>
+      causes.some(({ blocking, code }) => blocking && code.startsWith("link-")),
+    );
+  });
 }
 
 /** The missing messages may not be where the operator asked. */

@@ -44,6 +44,15 @@ describe("a promotion", () => {
     },
   );
 
+  test("can end with a message at the standby, behind a stopped link", async () => {
+    const answers = await follow({
+      consumers: ["us"],
+      promotion: "returned",
+      stoppedLink: "eu -> us",
+    });
+    expect(answers.map(listCodes)).toEqual([["consumer-demoted"], ["link-stopped"], []]);
+  });
+
   test("moves the messages even if they have no consumer", async () => {
     const [answer] = await follow({ promotion: "planned" });
     expect(answer?.summary).toContain("wait for a consumer at eu.");

@@ -6,7 +6,7 @@ import { countWaiting } from "../../../admin/status/totals.ts";
 import { minuteMs } from "../../support/durations.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { countLagMs, type Incident, startIncident } from "./incident.ts";
-import { type Failure, findBridge, type Scenario } from "./scenario.ts";
+import { type Failure, findBridge, getSource, type Scenario } from "./scenario.ts";
 
 /** Covers the longest wait before a retry after an outage. */
 const arrivalMs = 16 * minuteMs;
@@ -72,7 +72,21 @@ export async function checkAnswers(scenario: Scenario): Promise<FlowExplanation[
       incident.restore(outage);
       await sleep(2 * minuteMs);
     } else return answers;
+    if (!(await replaceDiscarded(incident, log))) return answers;
   }
+}
+
+/**
+ * A topic keeps no event for a subscriber that it does not know of, so the next answer is checked
+ * against a new event. Returns false if that send is rejected.
+ */
+async function replaceDiscarded(incident: Incident, log: string[]): Promise<boolean> {
+  const { scenario, locate, hasArrived, send } = incident;
+  const isKept = getSource(scenario).startsWith("queue:") || locate().length > 0;
+  if (isKept || hasArrived()) return true;
+  log.push("The producer publishes again.");
+  const [sent] = await Promise.allSettled([send()]);
+  return sent.status === "fulfilled";
 }
 
 /** Waits until the message has stayed where it is for as long as SQS's counts lag. */
@@ -104,9 +118,10 @@ async function checkPlaces(
     .flatMap(({ causes }) => causes)
     .filter(({ blocking, code }) => blocking || code === "handover" || code === "catching-up");
   const named = [...waits, ...unreachable].map(({ broker }) => broker);
+  const isOriginUnread = unreachable.some(({ broker }) => broker === scenario.from);
   for (const { broker, queue } of places) {
     check(
-      named.includes(broker) || summary.includes(`queue at ${broker} holds`),
+      named.includes(broker) || isOriginUnread || summary.includes(`queue at ${broker} holds`),
       "the answer names the message's place",
     );
     const isUnread = !isComplete && [...state.failures.keys()].some((at) => at === broker);

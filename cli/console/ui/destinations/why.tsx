@@ -63,7 +63,10 @@ export function Why({ broker: from, destination }: DestinationRef): VNode {
               {summary}
             </Notice>
             {routes.map((route) => (
-              <RouteExplanation key={`${route.subscription} ${route.to}`} {...route} />
+              <RouteExplanation
+                key={`${route.subscription} ${route.path} ${route.to}`}
+                {...route}
+              />
             ))}
           </>
         )}
