@@ -1,6 +1,7 @@
 import {
   ConditionalCheckFailedException,
   ResourceNotFoundException,
+  TransactionCanceledException,
 } from "@aws-sdk/client-dynamodb";
 import { parseInserts } from "../../../local/dynamodb/statements.ts";
 import {
@@ -86,10 +87,22 @@ export function createTableOperations(deletionDelay?: DeletionDelay) {
         .list()
         .filter((item) => item.pendingSince),
     }),
-    /** Supports a commit's row, which comes last, and updates without conditions. */
+    /** Applies all of its puts and updates, or none. */
     TransactWriteItems({ TransactItems }: Input) {
-      for (const { Put, Update } of TransactItems.toReversed())
-        write(Put ?? Update, (item) => (Put ? Put.Item : applyUpdate(Update, item)));
+      const actions: Input[] = TransactItems.map(({ Put, Update }: Input) => Put ?? Update);
+      if (actions.length > 100 || actions.reduce(addBinaryBytes, 0) > 4 * 1_024 * 1_024)
+        throw Object.assign(new Error("a transaction holds 100 actions and 4 MB"), {
+          name: "ValidationException",
+          $fault: "client",
+        });
+      const CancellationReasons = actions.map((input) => {
+        const key = input.Key ?? input.Item;
+        const item = getPartition(input.TableName, key).get(toKey(key));
+        return { Code: meetsCondition(input, item ?? {}) ? "None" : "ConditionalCheckFailed" };
+      });
+      if (CancellationReasons.some(({ Code }) => Code !== "None"))
+        throw new TransactionCanceledException({ message: "", $metadata: {}, CancellationReasons });
+      for (const input of actions) write(input, (item) => input.Item ?? applyUpdate(input, item));
     },
     PutItem: (input: Input) => write(input, () => input.Item),
     BatchExecuteStatement: (input: Input) => ({
@@ -108,6 +121,10 @@ export function createTableOperations(deletionDelay?: DeletionDelay) {
           getPartition(name, PutRequest.Item).set(toKey(PutRequest.Item), PutRequest.Item);
     },
   };
+}
+
+function addBinaryBytes(sum: number, { Item = {} }: Input): number {
+  return Object.values<Input>(Item).reduce((bytes, { B }) => bytes + (B?.length ?? 0), sum);
 }
 
 function meetsCondition(input: Input, item: Item): boolean {
