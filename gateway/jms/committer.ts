@@ -6,7 +6,7 @@ import { describeFailure } from "../../core/error-text.ts";
 import { Refusal } from "../errors.ts";
 import { createWarning } from "../warning.ts";
 import type { Broker } from "./broker.ts";
-import { chooseEnding } from "./commit-failures.ts";
+import { chooseEnding, OversizedTransaction } from "./commit-failures.ts";
 import type { CommitTable } from "./committing/commit-table.ts";
 import type { DeleteMode, HeldMessage } from "./consuming/held-message.ts";
 import type { DeliveryEnding, Outcome, Rejection, RollbackEnding } from "./consuming/outcomes.ts";
@@ -20,6 +20,8 @@ import type { Outgoing } from "./sending/outgoing.ts";
 const lateWriteMs = 10_000;
 /** No redelivery limit ends the repeats of a commit that the gateway refuses, so this slows them. */
 const refusalCooldownMs = 1_000;
+/** The longest wait of a batch that exceeds a transaction's limit. */
+const maxOversizedDelayMs = 60_000;
 /** How many of a transaction's inputs a warning names. */
 const maxNamedInputs = 5;
 
@@ -86,6 +88,7 @@ export class Committer {
   #undo(transaction: Transaction, ending: DeliveryEnding): void {
     const { inputs, outputs, failure } = transaction;
     if (failure || inputs.length + outputs.length > 0) this.#broker.counters.rollbackCount += 1;
+    if (failure instanceof OversizedTransaction && ending !== "failed") delayBatch(inputs);
     returnInputs(transaction, ending);
   }
 
@@ -293,6 +296,19 @@ async function applyOutcomes({ inputs }: Transaction, mode: DeleteMode): Promise
     else message.settle(outcome, rejection);
   }
   return (await Promise.all(deletions)).filter((isDeleted) => !isDeleted).length;
+}
+
+/**
+ * Delays the redelivery of a batch that would fail again. The delay doubles with SQS's count of
+ * receives, so it keeps growing across connections and gateways.
+ */
+function delayBatch(inputs: readonly Input[]): void {
+  const count = inputs.reduce(
+    (max, { message }) => Math.max(max, message.received.deliveryCount),
+    1,
+  );
+  const until = Date.now() + Math.min(refusalCooldownMs * 2 ** count, maxOversizedDelayMs);
+  for (const { message } of inputs) message.hiddenUntil = until;
 }
 
 /** The application has seen every message that it did not release. */

@@ -50,6 +50,8 @@ export class HeldMessage {
   readonly deletion = withResolvers<boolean>();
   count: DeliveryCount;
   waitingSince = 0;
+  /** If its delivery ends before this time, it waits in SQS until then. */
+  hiddenUntil = 0;
   deleteMode: DeleteMode = "now";
   /** JMSXGroupFirstForConsumer for this delivery. */
   isFirstOfGroup = false;

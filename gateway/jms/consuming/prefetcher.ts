@@ -236,8 +236,9 @@ export class Prefetcher implements FlowControl, Owner {
   }
 
   #offer(held: HeldMessage): void {
-    if (this.#isStopped) {
-      this.#giveBack(held);
+    const delayMs = Math.max(0, held.hiddenUntil - Date.now());
+    if (this.#isStopped || delayMs > 0) {
+      this.#giveBack(held, delayMs);
       return;
     }
     held.waitingSince = Date.now();

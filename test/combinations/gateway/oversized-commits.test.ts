@@ -9,7 +9,6 @@ import { atomic, startOnVirtualClock } from "./held-setup.ts";
 const kilobytes = (count: number) => "x".repeat(count * 1_000);
 
 describe.for([
-  ["bytes of sends", atomic, Array(5).fill(kilobytes(900))],
   ["maxTransactionMessages", { limits: { maxTransactionMessages: 1 } }, ["b", "c"]],
   ["maxTransactionBytes", { limits: { maxTransactionBytes: 1_500 } }, Array(2).fill(kilobytes(1))],
 ] as const)("a transaction that exceeds its %s", ([limit, options, bodies]) => {
@@ -34,6 +33,65 @@ describe.for([
     const [text = ""] = listProblems(code);
     expect(text).toContain(limit);
     expect(text.match(/message \S+ of queue:\/\/in/g)).toHaveLength(inputs.length);
+  });
+});
+
+describe.for([
+  ["maxTransactionMessages", 1],
+  ["maxTransactionBytes", 1_500],
+] as const)("a batch that keeps exceeding %s", ([limit, value]) => {
+  type Setup = Awaited<ReturnType<typeof startOnVirtualClock>>;
+  const bodies: string[] = Array(2).fill(kilobytes(1));
+  /** Each takes the batch on a new connection, and returns the error that its client gets. */
+  const jobs = {
+    async OpenWire({ connect }: Setup) {
+      const client = await connect();
+      const consumer = await client.consume("in");
+      const batch = [await consumer.next(), await consumer.next()];
+      const transactionId = client.begin();
+      for (const body of bodies) client.write(client.createMessage("out", body, { transactionId }));
+      consumer.ack(batch, "standard", transactionId);
+      return client.commit(transactionId).catch(({ message }) => message);
+    },
+    async AMQP({ amqpPort }: Setup) {
+      const client = await connectJms(amqpPort);
+      const coordinator = await client.createCoordinator();
+      const consumer = await client.createConsumer("in");
+      const producer = await client.createProducer("out");
+      const id = await coordinator.begin();
+      for (const count of [1, 2]) await acceptIn(id, await consumer.take(count));
+      const sends = Promise.all(bodies.map((body) => producer.send(body, id)));
+      const error = await sends.catch(({ description }) => description);
+      await coordinator.rollback(id);
+      await client.close();
+      return error;
+    },
+    async STOMP({ stompPort }: Setup) {
+      const client = await connectStomp(stompPort);
+      const last = await (await client.subscribe("/queue/in", { ack: "client" })).take(2);
+      const transaction = "t";
+      client.write("BEGIN", { transaction });
+      client.write("ACK", { id: last.headers.ack ?? "", transaction });
+      for (const body of bodies)
+        client.write("SEND", { destination: "/queue/out", transaction }, body);
+      return client.request("COMMIT", { transaction }).catch(({ message }) => message);
+    },
+  };
+
+  test.for(Object.entries(jobs))("returns later each time, over %s", async ([, runJob]) => {
+    const setup = await startOnVirtualClock({ ...atomic, limits: { [limit]: value } });
+    await setup.fill("in", ["a", "b"]);
+    const delays: number[] = [];
+    while (delays.length < 8) {
+      const startedAt = Date.now();
+      expect(await runJob(setup)).toMatch(new RegExp(`${limit}.* commit more often`));
+      delays.push((Date.now() - startedAt) / 1_000);
+    }
+    const expected = [2, 4, 8, 16, 32, 60, 60].map((seconds) => expect.closeTo(seconds + 1, -0.6));
+    expect(delays.slice(1)).toEqual(expected);
+    await sleep(60_000);
+    const [left, sent, dead] = await Promise.all(["in", "out", "ActiveMQ.DLQ"].map(setup.drain));
+    expect([left?.sort(), sent, dead]).toEqual([["a", "b"], [], []]);
   });
 });
 
