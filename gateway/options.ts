@@ -37,8 +37,8 @@ export interface GatewayOptions extends BrokerOptions {
    */
   readonly id?: string | undefined;
   /**
-   * With `false`, a commit can consume more than 99 messages, but a crash can repeat its sends or
-   * leave only some of them sent. @default true
+   * With `false`, a commit needs no table, but a crash can repeat its sends or leave only some of
+   * them sent. @default true
    */
   readonly atomicCommits?: boolean | undefined;
   /**

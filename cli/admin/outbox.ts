@@ -104,7 +104,7 @@ async function runSend(outbox: Outbox, flags: OutboxFlags): Promise<void> {
       if (commit) await sendOutputs(outbox, commit);
       sent.push(entry);
     } catch (error) {
-      printStatus(`warning: ${escapeLine(describeFailure(error))}`);
+      warn(error);
     }
   }
   printEntries(sent, flags);
@@ -118,13 +118,19 @@ async function listEntries({ store }: Outbox, outputId?: string): Promise<Entry[
   const { getOutputId } = await import("../../client/transaction/output.ts");
   const entries: Entry[] = [];
   for (const key of await store.listPending(Number.MAX_SAFE_INTEGER)) {
-    const pending = (await store.read(key))?.pending;
+    const commit = await store.read(key);
+    // A large commit whose outputs cannot be read is listed without them.
+    const pending = ((await commit?.readWhole?.().catch(warn)) ?? commit)?.pending;
     if (!pending) continue;
     const { outputs, ...source } = pending;
     if (outputId !== undefined && !outputs.map(getOutputId).includes(outputId)) continue;
     entries.push({ key, ...source, destinations: outputs.map(({ destination }) => destination) });
   }
   return entries;
+}
+
+function warn(error: unknown): undefined {
+  printStatus(`warning: ${escapeLine(describeFailure(error))}`);
 }
 
 function printEntries(items: readonly Entry[], { json }: OutboxFlags): void {

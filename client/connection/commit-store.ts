@@ -46,13 +46,18 @@ export interface Commit {
    * the commit that holds the outputs.
    */
   readonly outputsKey?: string;
+  /**
+   * Set by `read` if the outputs exceed one DynamoDB transaction. `pending.outputs` is then empty,
+   * and this reads the commit with them.
+   */
+  readonly readWhole?: () => Promise<Commit>;
 }
 
 /** A gateway's commit, which can consume several messages. */
 export interface GatewayCommit extends Commit {
   /**
-   * The keys of the consumed messages. Each gets a marker row in the same transaction. If some
-   * already have one, the commit fails with `CONDITION_FAILED`, which lists their positions.
+   * The keys of the consumed messages. Each gets a marker row. If some already have one, or a
+   * redelivery has cancelled the commit, it fails with `CONDITION_FAILED`, which lists positions.
    */
   readonly inputKeys?: readonly string[];
 }
@@ -60,6 +65,18 @@ export interface GatewayCommit extends Commit {
 export interface CommitStore {
   /** Reads with strong consistency. */
   read(key: string): Promise<Commit | undefined>;
+  /**
+   * Must precede a gateway's `commit`, if the store has it. Writes what that call has no room for,
+   * which has no effect without that call. It retries for as long as it makes progress.
+   *
+   * @returns The keys of inputs that it has found consumed. The commit must then not follow.
+   */
+  prepare?(commit: GatewayCommit): Promise<string[]>;
+  /**
+   * Returns a marker if a commit has consumed the input, and `prepare` has marked it. If that
+   * commit has not happened yet, this cancels it, so that the input can be delivered again.
+   */
+  resolveEarlyMarker?(inputKey: string): Promise<Commit | undefined>;
   /**
    * Stores the record and applies the writes, all or nothing. Rejects if the key exists. After any
    * rejection, only `read` can tell whether some attempt has committed.

@@ -62,7 +62,10 @@ export async function sweep(
   return { sent, unsent, refused };
 }
 
-/** Returns the errors. Commits with FIFO outputs run one at a time, to keep their order. */
+/**
+ * Returns the errors. Commits with FIFO outputs run one at a time, to keep their order. So do large
+ * ones, which would not fit in memory together.
+ */
 async function sendCommits(outbox: Outbox, keys: readonly string[]): Promise<SpanMqError[]> {
   const reads = await Promise.allSettled(keys.map((key) => outbox.store.read(key)));
   const tasks = new TaskSet();
@@ -70,7 +73,8 @@ async function sendCommits(outbox: Outbox, keys: readonly string[]): Promise<Spa
     reads.map(async (read) => {
       if (read.status === "rejected") throw read.reason;
       const commit = read.value;
-      const group = commit?.pending?.outputs.some(isOrdered) ? "fifo" : undefined;
+      const isSerial = commit?.readWhole || commit?.pending?.outputs.some(isOrdered);
+      const group = isSerial ? "serial" : undefined;
       if (commit) await tasks.run(() => sendUnlessTooOld(outbox, commit), group);
     }),
   );

@@ -1,4 +1,5 @@
 import { classifyLastAttempt } from "../../aws/errors.ts";
+import { mapConcurrently } from "../../core/batches.ts";
 import { sleep } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
 
@@ -23,6 +24,32 @@ export async function retryWhileAwsFails<T>(call: () => Promise<T>): Promise<T> 
       if (Date.now() - startedAt >= retryForMs) throw error;
     }
   }
+}
+
+/**
+ * Like `mapConcurrently`, but repeats the unfinished items while AWS fails. It rejects only after
+ * `retryForMs` in which no item has finished, so throttled work takes as long as it needs.
+ */
+export async function mapWhileAwsFails<T, R>(
+  items: readonly T[],
+  concurrency: number,
+  map: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const results: R[] = [];
+  const unfinished = new Map(items.entries());
+  async function makeProgress(): Promise<void> {
+    const { size } = unfinished;
+    try {
+      await mapConcurrently([...unfinished], concurrency, async ([index, item]) => {
+        results[index] = await map(item);
+        unfinished.delete(index);
+      });
+    } catch (error) {
+      if (unfinished.size === size) throw error;
+    }
+  }
+  while (unfinished.size > 0) await retryWhileAwsFails(makeProgress);
+  return results;
 }
 
 /** Returns the backoff after this many retries, with jitter. */

@@ -1,6 +1,5 @@
 import { classifyLastAttempt } from "../../aws/errors.ts";
 import { SpanMqError, type SpanMqErrorCode } from "../../client/index.ts";
-import { OversizedOutputsError } from "../../client/internal.ts";
 import { Refusal } from "../errors.ts";
 import type { DeliveryEnding } from "./consuming/outcomes.ts";
 
@@ -30,8 +29,7 @@ export function chooseEnding(
   error: unknown,
   inputCount: number,
 ): Extract<DeliveryEnding, "failed" | "unacknowledged" | "interrupted"> {
-  if (error instanceof OversizedTransaction || error instanceof OversizedOutputsError)
-    return inputCount === 1 ? "failed" : "interrupted";
+  if (error instanceof OversizedTransaction) return inputCount === 1 ? "failed" : "interrupted";
   if (error instanceof Refusal && error.reason === "rolled-back") return "unacknowledged";
   return isInvalidRequest(error) ? "failed" : "interrupted";
 }

@@ -96,7 +96,7 @@ export function createAlarms(parent: Construct, watched: Watched): Alarm[] {
     }),
     addAlarm(
       "Errors",
-      "has lost messages, or cannot move them, for example because an atomic commit has more than 99 received messages",
+      "has lost messages, or cannot move them, for example because it keeps abandoning a commit",
       {
         metric: countLines("Errors", FilterPattern.any(...isError)),
         threshold: 1,

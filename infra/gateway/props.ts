@@ -50,7 +50,7 @@ export interface GatewayServiceProps {
    * @default - a private subnet in each zone
    */
   readonly vpcSubnets?: SubnetSelection;
-  /** `false` is `--no-atomic-commits`, for commits that are too large. @default true */
+  /** `false` is `--no-atomic-commits`, which saves the table's cost. @default true */
   readonly atomicCommits?: boolean;
   /** The table that the broker's other gateways use for atomic commits. @default - a new table */
   readonly transactionTable?: AuditTable | undefined;

@@ -17,10 +17,13 @@ export class MarkerReader {
     this.#outbox = outbox;
   }
 
-  async read(key: string): Promise<Commit | undefined> {
+  /** Only a redelivery pays for the second read, of a large commit's early marker. */
+  async read(key: string, isRedelivered: boolean): Promise<Commit | undefined> {
     if (this.#outage) throw this.#outage;
     try {
-      return await this.#outbox.store.read(key);
+      const { store } = this.#outbox;
+      const marker = await store.read(key);
+      return marker || !isRedelivered ? marker : await store.resolveEarlyMarker?.(key);
     } catch (error) {
       if (!this.#outage) void this.#waitForTable(error as Error);
       throw error;

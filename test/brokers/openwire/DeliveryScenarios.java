@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.IntStream;
 import org.apache.activemq.ActiveMQSession;
 import org.apache.activemq.command.ActiveMQQueue;
 
@@ -132,6 +133,29 @@ class DeliveryScenarios extends Scenario {
     var outputs = open(AUTO_ACKNOWLEDGE).createConsumer(queue(".out"));
     receive(outputs);
     expectSilence(outputs);
+    expectEmpty(queue());
+  }
+
+  /** Takes 100 messages at a time, and commits their total. */
+  void batchJob() throws Exception {
+    var loader = open(SESSION_TRANSACTED);
+    var numbers = IntStream.rangeClosed(1, 200).mapToObj(String::valueOf);
+    send(loader, queue(), numbers.toArray(String[]::new));
+    loader.commit();
+    var session = open(SESSION_TRANSACTED);
+    var consumer = session.createConsumer(queue());
+    for (var batch = 0; batch < 2; batch++) {
+      var total = 0;
+      for (var count = 0; count < 100; count++) {
+        total += Integer.parseInt(((TextMessage) consumer.receive(ARRIVAL_MS)).getText());
+      }
+      send(session, queue(".out"), "" + total);
+      session.commit();
+    }
+    var totals = open(AUTO_ACKNOWLEDGE).createConsumer(queue(".out"));
+    observed.add(Integer.parseInt(((TextMessage) totals.receive(ARRIVAL_MS)).getText())
+        + Integer.parseInt(((TextMessage) totals.receive(ARRIVAL_MS)).getText()));
+    expectSilence(totals);
     expectEmpty(queue());
   }
 

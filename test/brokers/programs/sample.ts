@@ -23,7 +23,7 @@ const workerSeeds = [
   41,
   // A received message vanished when it was sent on with its `_AMQ_DUPL_ID`.
   46,
-  // The inputs of an oversized atomic commit became dead letters.
+  // A commit of more than 99 inputs was refused.
   845,
 ];
 

@@ -12,6 +12,7 @@ export const sameResults: Record<string, unknown[]> = {
   prefetchZero: ["none", "none", "a#1", "a#1"],
   optimizeAcknowledge: ["a#1", "b#1", "none"],
   transaction: ["in#1", "in#2", "committed#1", "none", "none"],
+  batchJob: [20_100, "none", "none"],
   rollbacksThenClose: ["a#1", "a#2", "a#3", "a#2"],
   redeliveryPolicy: ["poison#1", "poison#2", "poison#3", "dead letter poison", 0],
   deadLetterCause: [expect.stringContaining("IllegalArgumentException: no such customer")],

@@ -45,14 +45,6 @@ test("a commit whose deletes fail sends its outputs once", async () => {
   expect([await drain("lenient"), await drain("out")]).toEqual([[], ["invoice"]]);
 });
 
-test("the refusal of a large commit names the option that allows it", async () => {
-  const { fill, receive, listProblems } = await startOnVirtualClock(defaults);
-  await fill("in", numbered(100));
-  const { received, commit } = await receive("in");
-  await expect(commit(received, "out", ["sum"])).rejects.toThrow();
-  expect(listProblems("COMMIT_REFUSED")).toEqual([expect.stringContaining(remedy)]);
-});
-
 test("without atomic commits, a large commit succeeds, and the table gets no call", async () => {
   const { aws, fill, receive, drain } = await startOnVirtualClock({ atomicCommits: false });
   const calls: string[] = [];

@@ -63,17 +63,18 @@ test.for([
 });
 
 describe("a commit with 100 inputs", () => {
-  test("leaves them in their queue if it is atomic, and logs the limit", async () => {
-    const { fill, receive, listProblems } = await startOnVirtualClock(atomic);
+  test("leaves them in their queue if the table refuses it, and logs why", async () => {
+    const { fill, fail, receive, listProblems } = await startOnVirtualClock(atomic);
     await fill("in", numbered(100));
+    fail(/^Transact/, 600_000, awsError("AccessDeniedException"));
     for (const count of [1, 2, 2]) {
       const { client, received, commit } = await receive("in");
       expect(received.map(({ deliveryCount }) => deliveryCount)).toEqual(Array(100).fill(count));
-      await expect(commit(received, "out", ["b"])).rejects.toThrow("at most 99");
+      await expect(commit(received, "out", ["b"])).rejects.toThrow("AccessDenied");
       await client.closed;
     }
     expect(listProblems("COMMIT_ABANDONED")[0]).toMatch(
-      /redeliver message \S+ of queue:\/\/in, .* and 95 more: .*at most 99/,
+      /redeliver message \S+ of queue:\/\/in, .* and 95 more: .*AccessDenied/,
     );
   });
 });

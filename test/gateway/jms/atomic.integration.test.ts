@@ -248,21 +248,23 @@ describe("a commit rolls back with the reason, and sends nothing,", () => {
     expect([gateway.broker.sent, gateway.broker.queue.size]).toEqual([[], held]);
   }
 
-  test.each([
-    ["at most 99 received messages", numbered(100), ["a"]],
-    ["at most 98 received messages", numbered(99), ["x".repeat(500_000)]],
-    ["at most 3993600 bytes", [], Array(4).fill("x".repeat(1_000_000))],
-    ["the limit for a queue", [], ["a", "x".repeat(1_045_000)]],
-  ])("beyond a limit: %s", async (text, inputs, outputs) => {
+  test("if an output is too large for its queue", async () => {
     const table = await createTable();
     const gateway = await table.startGateway();
-    await expectRollback(gateway, await prepare(gateway, inputs, outputs), text);
+    await expectRollback(
+      gateway,
+      await prepare(gateway, [], ["a", "x".repeat(1_045_000)]),
+      "the limit for a queue",
+    );
     expect(await table.scan()).toEqual([]);
   });
 
-  test("but not at the limits", async () => {
+  test.each([
+    [90, 997_000],
+    [200, 1_000_000],
+  ])("but not with %i inputs and four outputs of %i bytes", async (inputCount, bytes) => {
     const gateway = await (await createTable()).startGateway();
-    await (await prepare(gateway, numbered(90), Array(4).fill("x".repeat(997_000))))();
+    await (await prepare(gateway, numbered(inputCount), Array(4).fill("x".repeat(bytes))))();
     expect([gateway.broker.sent.length, gateway.broker.queue.size]).toEqual([4, 0]);
   });
 

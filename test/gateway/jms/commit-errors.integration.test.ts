@@ -23,10 +23,10 @@ test.for(["id", "claim"])("says what a table with only the key %s needs", async 
 test("logs why it refused a commit", async () => {
   const { broker, client } = await (await createTable()).startGateway();
   const transactionId = client.begin();
-  for (const text of Array(4).fill("x".repeat(1_000_000)))
+  for (const text of ["a", "x".repeat(1_045_000)])
     await client.send("outputs", text, { transactionId });
   await expect(client.commit(transactionId)).rejects.toBeDefined();
   expect(broker.problems).toMatchObject([
-    { code: "COMMIT_REFUSED", message: expect.stringContaining("at most 3993600 bytes") },
+    { code: "COMMIT_REFUSED", message: expect.stringContaining("the limit for a queue") },
   ]);
 });

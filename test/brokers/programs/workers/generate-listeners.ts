@@ -4,12 +4,12 @@ import type { Job, Outage, Output, Settings } from "../program.ts";
 import { listOpeningSteps, type WorkerProgram } from "./generate.ts";
 
 const oversizedCount = 9;
-/** Nine of these exceed the bytes of an atomic commit. */
+/** Nine of these exceed the bytes of one DynamoDB transaction. */
 const paddingBytes = 500_000;
 
 /**
  * Generates listeners that forward messages. Without a transaction, they meet an outage. With one,
- * they meet a job that is too large to commit. Check `listenerSeeds` after changing a choice.
+ * they meet a job with large outputs, or too many. Check `listenerSeeds` after changing a choice.
  */
 export function generateListenerProgram(seed: number): WorkerProgram {
   const picks = createPicks(createSeededRandom(seed));
@@ -62,8 +62,7 @@ export function generateListenerProgram(seed: number): WorkerProgram {
     resends: false,
     outputsByInput: Object.fromEntries(inputs.map((input) => [input.message, listOutputs(input)])),
     incidents: isTransacted ? [] : [{ ...pickOutage(picks), afterDeliveries: 1 }],
-    ...(oversizedInput && { oversizedInput }),
-    ...(oversizedInput && !exceedsBytes && { maxSends: oversizedCount - 1 }),
+    ...(oversizedInput && !exceedsBytes && { oversizedInput, maxSends: oversizedCount - 1 }),
   };
   const steps = listOpeningSteps(job, inputs, false);
   return { seed, ...settings, destinations: [source, output], steps, job };

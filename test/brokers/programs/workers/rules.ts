@@ -5,7 +5,6 @@ import { findReorderings } from "../order.ts";
 import { isTopic } from "../program.ts";
 import { findBlockedSteps, type Rule } from "../rules.ts";
 
-export const maxAtomicInputs = 99;
 /** The SDK's three attempts at SNS, and one copy through the ingress queue. */
 const maxCopies = 4;
 
@@ -143,12 +142,10 @@ function* findUnreleasedClients({ program, history }: Ledger): Iterable<string> 
 }
 
 /** Returns the position of the first incident, or of the first job that exceeds a limit. */
-function findTroubleIndex({ program, history, deliveries }: Ledger): number {
-  const inputsByCommit = Map.groupBy(deliveries, ({ decidedBy }) => decidedBy);
+function findTroubleIndex({ program, history }: Ledger): number {
   const index = history.findIndex((event) => {
     if (event.type === "outage" || event.type === "kill") return true;
-    if (event.type === "deliver" && event.message === program.job?.oversizedInput) return true;
-    return program.hasAtomicCommits && (inputsByCommit.get(event)?.length ?? 0) > maxAtomicInputs;
+    return event.type === "deliver" && event.message === program.job?.oversizedInput;
   });
   return index < 0 ? Number.POSITIVE_INFINITY : index;
 }

@@ -24,7 +24,7 @@ const maxIdleMs = 90_000;
 const maxIdleRounds = 900;
 /** How long a repeated output has to show up. */
 const silentRounds = 2;
-/** A worker corrects an oversized batch within this many commits, so each counts as progress. */
+/** This many refused commits count as progress, because each delays its batch. */
 const maxRefusedCommits = 8;
 
 /**

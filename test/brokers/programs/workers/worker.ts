@@ -4,7 +4,6 @@ import type { Connect, HistoryEvent, Send, Step } from "../program.ts";
 import type { Interpreter } from "../remote-interpreter.ts";
 import { formatUrl } from "../url.ts";
 import type { WorkerProgram } from "./generate.ts";
-import { maxAtomicInputs } from "./rules.ts";
 
 const retryMs = 1_000;
 const pollMs = 450;
@@ -12,6 +11,7 @@ const pollMs = 450;
 const batchWaitMs = 3_000;
 /** Long enough for a gateway to poll again after an outage. */
 const recoveryWaitMs = 20_000;
+const recoveryBatchSize = 99;
 
 interface WorkerOptions {
   readonly name: string;
@@ -34,7 +34,6 @@ export class Worker {
   /** Names the current connection, and also its session and consumer. */
   #name = "";
   #isDisconnected = false;
-  #failedCommitCount = 0;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
@@ -123,10 +122,7 @@ export class Worker {
   }
 
   async #receiveBatch(): Promise<string[]> {
-    const { job, maxRedeliveries } = this.#options.program;
-    // Once the attempts could have used up every delivery, an operator corrects the batch size.
-    const isCorrected = this.#failedCommitCount > maxRedeliveries + 1;
-    let size = isCorrected ? Math.min(job.batchSize, maxAtomicInputs) : job.batchSize;
+    let size = this.#options.program.job.batchSize;
     let waitMs = pollMs;
     const inputs: string[] = [];
     while (inputs.length < size) {
@@ -135,7 +131,7 @@ export class Worker {
       inputs.push(message);
       waitMs = Math.max(waitMs, batchWaitMs);
       if (await this.#options.onDelivery()) {
-        size = Math.max(size, maxAtomicInputs);
+        size = Math.max(size, recoveryBatchSize);
         waitMs = recoveryWaitMs;
       }
     }
@@ -161,7 +157,6 @@ export class Worker {
     if (program.job.mode !== "transacted") return;
     const { error } = await interpreter.call({ type: "commit", session });
     if (!error) return;
-    this.#failedCommitCount += 1;
     if (!error.includes("RolledBack")) throw new FailedStep();
   }
 
