@@ -31,7 +31,7 @@ export async function measureBesideActiveMq(
   for (const name of rowNames.filter((each) => selected.includes(each))) {
     log(`measuring beside ActiveMQ: ${name}`);
     const row: Row = rows[name];
-    if (row.action === "consume" && !backlogs.has(row.queue))
+    if (needsBacklog(row) && !backlogs.has(row.queue))
       backlogs.set(row.queue, await captureMessages(setup, row));
     if (isSendRow(row)) await stopRouting(setup.broker, getIngressName(setup, row));
     const result = await measureRow(setup, name, backlogs.get(row.queue));
@@ -63,22 +63,18 @@ async function measureRow(setup: Setup, name: RowName, fill?: FillQueue): Promis
 }
 
 async function runOnGateway(setup: Setup, row: Row, fill?: FillQueue): Promise<GatewayRound> {
-  const { broker, gateway, ports } = setup;
+  const { broker, gateway } = setup;
   const messages = row.messages.gateway;
   const ingress = row.queue.endsWith(".fifo") ? broker.ingressFifo : broker.ingress;
   const queue = broker.queue(row.queue);
   // The last polls of a disabled event source still route a few messages.
   const queues = [ingress, queue];
   if (isSendRow(row)) await purge(queues);
-  if (row.action === "consume") await fill?.(queue, messages);
+  // An atomic commit would take a copy with the same id for a duplicate.
+  if (needsBacklog(row)) await fill?.(queue, messages, row.action === "commitBatch");
   const callsBefore = await gateway.call("countAwsCalls");
   const cpuBefore = await gateway.call("readCpuMicros");
-  const ms = await runRound(
-    setup,
-    row,
-    row.defersDeletes ? ports.deferring : ports.plain,
-    messages,
-  );
+  const ms = await runRound(setup, row, choosePort(setup, row), messages);
   const depth = isSendRow(row) ? messages : 0;
   await until(async () => (await sumOfDepths(queues)) === depth, `${row.queue} holds ${depth}`);
   return {
@@ -92,12 +88,13 @@ async function runOnGateway(setup: Setup, row: Row, fill?: FillQueue): Promise<G
 async function runOnActiveMq(setup: Setup, row: Row, queue: string): Promise<number> {
   const { jmsPort, depth } = setup.activemq;
   const messages = row.messages.activemq;
-  if (row.action === "consume") await runRound(setup, toFilling(row), jmsPort, messages, queue);
+  if (needsBacklog(row)) await runRound(setup, toFilling(row), jmsPort, messages, queue);
   const ms = await runRound(setup, row, jmsPort, messages, queue);
   const expected = isSendRow(row) ? messages : 0;
-  await until(async () => (await depth(queue)) === expected, `${queue} holds ${expected}`);
+  const target = row.action === "commitBatch" ? `${queue}.out` : queue;
+  await until(async () => (await depth(target)) === expected, `${target} holds ${expected}`);
   // A growing backlog would slow the later rows.
-  if (expected > 0) await runRound(setup, rows["auto-acknowledge"], jmsPort, messages, queue);
+  if (expected > 0) await runRound(setup, rows["auto-acknowledge"], jmsPort, messages, target);
   return ms;
 }
 
@@ -125,12 +122,22 @@ function captureMessages(setup: Setup, row: Row): Promise<FillQueue> {
   );
 }
 
-function toFilling({ queue }: Row): Row {
-  return { ...rows["send-transacted"], queue };
+function toFilling({ queue, messages }: Row): Row {
+  const row = rows["send-transacted"];
+  return { ...row, queue, commitEvery: Math.min(row.commitEvery, messages.activemq) };
 }
 
 function isSendRow({ action }: Row): boolean {
-  return action === "send" || action === "sendUnpooled";
+  return action === "send" || action === "sendUnpooled" || action === "commitBatch";
+}
+
+function needsBacklog({ action }: Row): boolean {
+  return action === "consume" || action === "commitBatch";
+}
+
+function choosePort({ ports }: Setup, { action, defersDeletes }: Row): number {
+  if (action === "commitBatch") return ports.atomic;
+  return defersDeletes ? ports.deferring : ports.plain;
 }
 
 function getIngressName({ broker: { at } }: Setup, { queue }: Row): string {

@@ -92,5 +92,7 @@ function formatRounds(name: RowName, roundsMs: readonly number[]): string {
 }
 
 function formatSpeed(name: RowName, ms: number): string {
-  return rows[name].action === "request" ? `${ms.toFixed(1)} ms` : (1_000 / ms).toFixed(0);
+  const { action, messages } = rows[name];
+  if (action === "commitBatch") return `${(ms * messages.gateway).toFixed(1)} ms`;
+  return action === "request" ? `${ms.toFixed(1)} ms` : (1_000 / ms).toFixed(0);
 }

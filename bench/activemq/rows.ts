@@ -3,7 +3,13 @@ import { assumptions } from "../model/assumptions.ts";
 
 /** One kind of work for `test/brokers/java/JmsBenchmark.java`. */
 export interface Row {
-  readonly action: "send" | "sendUnpooled" | "consume" | "sendAndConsume" | "request";
+  readonly action:
+    | "send"
+    | "sendUnpooled"
+    | "consume"
+    | "sendAndConsume"
+    | "request"
+    | "commitBatch";
   readonly queue: "orders" | "orders.fifo" | "quotes" | "direct";
   /** The messages of one round, which takes the gateway about a second. */
   readonly messages: { readonly gateway: number; readonly activemq: number };
@@ -34,9 +40,16 @@ const commit = { ...consume, commitEvery: 1 } as const;
 const fifoRuns = { queue: "orders.fifo", messages: medium, limitMs: sqs / batch } as const;
 const request = { action: "request", messages: { gateway: 60, activemq: 200 } } as const;
 
+/** One atomic commit of this many inputs, and as many outputs. It stores, sends and then deletes. */
+function toBatchRow(count: number): Row {
+  const limitMs = (dynamodb + 2 * Math.max(sqs, count * pipelinedMs)) / count;
+  const messages = { gateway: count, activemq: count };
+  return { action: "commitBatch", queue: "orders", messages, limitMs };
+}
+
 /**
- * Rows run in this order. The listeners warm the gateway up for the requests. The send rows come
- * last, because they stop the broker's routing.
+ * Rows run in this order. The listeners warm the gateway up for the requests. The batch and send
+ * rows come last, because they stop the broker's routing.
  */
 export const rows = {
   "auto-acknowledge": { ...consume, messages: fast, limitMs: pipelinedMs },
@@ -65,6 +78,9 @@ export const rows = {
     messages: { gateway: 150, activemq: 500 },
     limitMs: fifoDispatchMs,
   },
+  "batch-10": toBatchRow(10),
+  "batch-1000": toBatchRow(1_000),
+  "batch-5000": toBatchRow(5_000),
   send,
   "send-10-sessions": { ...send, sessions: 10, messages: medium, limitMs: sqs / 10 },
   "send-async": { ...send, isAsync: true, messages: fast, limitMs: pipelinedMs },

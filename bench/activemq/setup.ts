@@ -15,8 +15,8 @@ export interface Setup {
   /** The SpanMQ broker. This handle's SDK clients reach the emulators without the added delay. */
   readonly broker: BrokerHandle;
   readonly gateway: Child<GatewayProcess>;
-  /** The OpenWire ports of two gateways in that process, without and with `deferDeletes`. */
-  readonly ports: { readonly plain: number; readonly deferring: number };
+  /** The OpenWire ports of the gateways in that process. Only the last has atomic commits. */
+  readonly ports: { readonly plain: number; readonly deferring: number; readonly atomic: number };
 }
 
 const { region } = benchNetwork.brokers.a;
@@ -25,7 +25,7 @@ const network = {
   brokers: {
     a: {
       region,
-      queues: ["orders", "orders.fifo", "quotes", "direct"],
+      queues: ["orders", "orders.out", "orders.fifo", "quotes", "direct"],
       destinationPolicies: [
         { destination: "queue://orders.fifo", home: "a" },
         { destination: "queue://direct", direct: true },
@@ -75,6 +75,7 @@ export async function startProcesses(cleanUp: AsyncDisposableStack): Promise<Set
     atomicCommits: false,
     deferDeletes: true,
   });
-  const ports = { plain: plain.OpenWire, deferring: deferring.OpenWire };
+  const atomic = await gateway.call("start", network.network, "a");
+  const ports = { plain: plain.OpenWire, deferring: deferring.OpenWire, atomic: atomic.OpenWire };
   return { application, activemq, broker, gateway, ports };
 }

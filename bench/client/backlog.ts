@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import {
   DeleteMessageBatchCommand,
   type Message,
@@ -20,7 +21,12 @@ const capturedBatches = 150;
 /** Fewer for a FIFO queue, because the broker routes one group slowly. */
 const capturedFifoBatches = 10;
 
-export type FillQueue = (queue: QueueHandle, messages: number) => Promise<void>;
+/** Copies keep their original's id, unless `areDistinct` is set. */
+export type FillQueue = (
+  queue: QueueHandle,
+  messages: number,
+  areDistinct?: boolean,
+) => Promise<void>;
 
 /**
  * Captures messages that the broker routed to one of its queues. Returns a function that fills any
@@ -53,13 +59,17 @@ export async function captureBacklog(
   const batches = toBatches(decoded, { maxItems: batch });
   const sentBatches = new Map<string, number>();
 
-  return async ({ sqs, url }, messages) => {
+  return async ({ sqs, url }, messages, areDistinct) => {
     const first = sentBatches.get(url) ?? 0;
     const end = first + messages / batch;
     sentBatches.set(url, end);
     for (let index = first; index < end; index += 1) {
       const originals = batches[index % batches.length] ?? [];
-      const copies = originals.map((message) => ({ ...message, timestamp: Date.now() }));
+      const copies = originals.map((message) => ({
+        ...message,
+        id: areDistinct ? randomUUID() : message.id,
+        timestamp: Date.now(),
+      }));
       const Entries = withEntryIds(
         encodeMessages(copies, sender).map((wire) => ({
           ...toQueueFields(wire),

@@ -53,6 +53,7 @@ public class JmsBenchmark {
       case "sendUnpooled" -> sendUnpooled();
       case "consume" -> consume(() -> null);
       case "sendAndConsume" -> consume(this::send);
+      case "commitBatch" -> commitBatch();
       case "request" -> request();
       default -> throw new IllegalArgumentException("Unknown action " + round.action());
     };
@@ -114,6 +115,25 @@ public class JmsBenchmark {
       connection.start();
       produce.call();
       return result.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+    }
+  }
+
+  /** Receives all the messages in one transaction, sends as many, and times only its commit. */
+  private double commitBatch() throws Exception {
+    try (var connection = connect()) {
+      var session = connection.createSession(Session.SESSION_TRANSACTED);
+      var consumer = session.createConsumer(session.createQueue(round.queue()));
+      var producer = session.createProducer(session.createQueue(round.queue() + ".out"));
+      connection.start();
+      for (int count = 0; count < round.messages(); count++) {
+        if (consumer.receive(TIMEOUT_SECONDS * 1000L) == null) {
+          throw new JMSException("Only " + count + " messages arrived");
+        }
+        producer.send(session.createTextMessage(BODY));
+      }
+      long startedAt = System.nanoTime();
+      session.commit();
+      return divideSince(startedAt, round.messages());
     }
   }
 
