@@ -74,7 +74,9 @@ describe.for([
       client.write("ACK", { id: last.headers.ack ?? "", transaction });
       for (const body of bodies)
         client.write("SEND", { destination: "/queue/out", transaction }, body);
-      return client.request("COMMIT", { transaction }).catch(({ message }) => message);
+      const error = await client.request("COMMIT", { transaction }).catch(({ message }) => message);
+      client.socket.end();
+      return error;
     },
   };
 
