@@ -194,8 +194,8 @@ export const limits = {
   consumersReadySeconds: { goal: 30, floor: 30 },
   /** The same for a topic. SNS's quota takes 10 seconds, and the subscriptions' grace period 15. */
   subscribersReadySeconds: { goal: 30, floor: 33 },
-  /** The same with a destination for each consumer. Control reconciles those one at a time. */
-  destinationsReadySeconds: { goal: 30, floor: 210 },
+  /** The same with a wildcard and a topic for each. Control's CPU takes the rest of the time. */
+  matchedWildcardsReadySeconds: { goal: 30, floor: 70 },
   /** The work for four times the consumers. Quadratic work would be 16 times as much. */
   consumerWorkRatio: { goal: 5, floor: 5 },
   /** The same in read units, if they open in turn. Each announcement's reconciliation lists them all. */

@@ -98,6 +98,7 @@ function listFigures(results: BenchResults): Measure[] {
     results.binary,
     results.heap,
     results.model,
+    results.wildcards,
     results.standby?.figures,
     results.wholeCost?.figures,
     results.relay?.figures,

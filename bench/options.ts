@@ -29,6 +29,7 @@ export const parts = [
   "replies",
   "outage",
   "model",
+  "wildcards",
   "standby",
   "protected",
   "relay",
@@ -100,6 +101,7 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   replies     how soon gateways deliver after selectors change (ignores --messages)
   outage      a local queue's latency while a peer hangs, and the time to catch up
   model       throughput and latency with modelled AWS delays and quotas (ignores --messages)
+  wildcards   subscribers with a wildcard each, through the gateway and on many topics, modelled
   standby     lag, promotion and cost of a standby, in the same model (ignores --messages)
   protected   whole cost and latency of a protected message, beside plain SQS (ignores --messages)
   relay       the same from an entry queue, and what a FunctionRelay adds (ignores --messages)

@@ -25,6 +25,7 @@ import { measureLarge } from "./large/measure-large.ts";
 import { fewDestinations, manyDestinations } from "./limits.ts";
 import type { Figure } from "./model/figures.ts";
 import { measureDrain, measureModel } from "./model/measure-model.ts";
+import { modelWildcards } from "./model/wildcards.ts";
 import type { Options } from "./options.ts";
 import { measureOutage, type Outage } from "./outage/measure-outage.ts";
 import { measureNames, measureSelectors, type Rate } from "./rates/measure-rates.ts";
@@ -74,6 +75,7 @@ export interface BenchResults {
   readonly replies?: readonly Figure[];
   readonly outage?: Outage;
   readonly model?: readonly Figure[];
+  readonly wildcards?: readonly Figure[];
   readonly standby?: StandbyResults;
   readonly wholeCost?: StandbyResults;
   readonly relay?: StandbyResults;
@@ -126,6 +128,7 @@ export async function run(
     ...(only.includes("linger") && { linger: await measureLinger(log) }),
     ...(only.includes("outage") && { outage: await measureOutage(messages, log) }),
     ...(only.includes("model") && { model: await measureModel(log) }),
+    ...(only.includes("wildcards") && { wildcards: await modelWildcards(messages, log) }),
     ...(only.includes("standby") && { standby: await measureStandby(log) }),
     ...(only.includes("protected") && { wholeCost: await measureWholeCost(log) }),
     ...(only.includes("relay") && { relay: await measureRelayCost(log) }),

@@ -7,14 +7,14 @@ import type { ModelCloud } from "./aws/cloud.ts";
 import type { Figure } from "./figures.ts";
 import { eu, runOnModelNetwork, us } from "./network.ts";
 
-const configuration: NetworkInput = {
+export const configuration = {
   network: "model",
   brokers: {
     us: { region: us.location.region, queues: ["jobs"], topics: ["prices"] },
     eu: { region: eu.location.region, queues: ["jobs"], topics: ["prices"] },
   },
   links: ["us <-> eu"],
-};
+} satisfies NetworkInput;
 
 type Open = (connection: Client, index: number) => Promise<unknown>;
 type Order = "at once" | "in turn";
@@ -43,7 +43,7 @@ const kinds: Record<string, Kind> = {
   },
   "different wildcards": {
     open: (connection, index) => connection.subscribe(`shops.${index}.>`, ignore),
-    seconds: limits.destinationsReadySeconds,
+    seconds: limits.consumersReadySeconds,
   },
 };
 

@@ -8,13 +8,17 @@ import type { ConnectionContext } from "../broker/context.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import type { Announcer } from "./announcer.ts";
 
-const defaultTimeoutMs = 60_000;
+const minTimeoutMs = 60_000;
+/** Control takes about half as long for a consumer that needs its own queue and subscription. */
+const timeoutMsPerConsumer = 100;
 
 /** Waits until `listBlockers` returns nothing. A timeout names the remaining blockers. */
 export async function waitUntilReady(
   listBlockers: () => Promise<readonly string[]>,
   options: ReadyOptions,
+  consumerCount = 0,
 ): Promise<void> {
+  const defaultTimeoutMs = Math.max(minTimeoutMs, consumerCount * timeoutMsPerConsumer);
   let timeoutMs = options.timeout ?? defaultTimeoutMs;
   await waitUntil(
     async (elapsedMs) => {

@@ -16,6 +16,9 @@ const failureRetryMs = 2_000;
 const missingQueueRetryMs = 500;
 /** For a queue that the broker does not create yet, such as that of a wildcard without a match. */
 const unneededQueueRetryMs = 5_000;
+/** Many consumers without a queue poll less often, so that they make about 100 calls a second. */
+const missingQueuePaceMs = 10;
+const waitingByClient = new WeakMap<SQSClient, { count: number }>();
 const queueCreationTimeoutMs = 60_000;
 /** A queue that becomes needed just before a check still has the rest of the timeout to appear. */
 const needCheckMs = queueCreationTimeoutMs / 2;
@@ -145,7 +148,7 @@ export function createReceiver(
     await extendCreationTimeout();
     if (options.isTagged && isAccessDenied(cause)) {
       deniedSince ??= Date.now();
-      if (Date.now() - deniedSince < queueCreationTimeoutMs) return sleep(missingRetryMs, signal);
+      if (Date.now() - deniedSince < queueCreationTimeoutMs) return waitForQueue();
     }
     if (!isNotFoundError(cause)) {
       const text = `polling ${url} failed and will be retried`;
@@ -161,7 +164,16 @@ export function createReceiver(
       missing.isReported = true;
       onMissing();
     }
-    return sleep(missingRetryMs, signal);
+    return waitForQueue();
+  }
+
+  async function waitForQueue(): Promise<void> {
+    const waiting = waitingByClient.get(receiveSqs) ?? { count: 0 };
+    waitingByClient.set(receiveSqs, waiting);
+    waiting.count += 1;
+    const pacedMs = Math.min(waiting.count * missingQueuePaceMs, unneededQueueRetryMs);
+    await sleep(Math.max(missingRetryMs, pacedMs), signal);
+    waiting.count -= 1;
   }
 
   async function extendCreationTimeout(): Promise<void> {

@@ -80,7 +80,7 @@ test.for([
   {
     rule: "an unknown part",
     args: ["--only", "speed"],
-    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, functions, binary, heap, throughput, client, linger, startup, handler, local, dev, gateway, activemq, subscribers, bridge, large, replies, outage, model, standby, protected, relay, sidecar, drain, promotion, destinations, busy, bundles",
+    says: "--only speed: there is no such part; the parts are selectors, names, calls, cost, control, growth, cpu, functions, binary, heap, throughput, client, linger, startup, handler, local, dev, gateway, activemq, subscribers, bridge, large, replies, outage, model, wildcards, standby, protected, relay, sidecar, drain, promotion, destinations, busy, bundles",
   },
   { rule: "an unknown row", args: ["--row", "fast"], says: "--row fast: there is no such row" },
   { rule: "an unknown case", args: ["--case", "mix"], says: "--case mix: there is no such case" },

@@ -6,7 +6,8 @@ type Read = readonly [key: string, start: () => Promise<unknown>];
 
 /**
  * Returns the ports for many concurrent reconciliations. Their writes of the demand's root row would
- * conflict, and their many reads would use up the function's CPU, so they share both.
+ * conflict, and their many reads would use up the function's CPU, so they share both. Those
+ * that lead to the same destination would compete for its lease, so they share its run too.
  */
 export function withSharedCalls(ports: ControlPorts): ControlPorts {
   const { stateStore } = ports;
@@ -18,7 +19,13 @@ export function withSharedCalls(ports: ControlPorts): ControlPorts {
     list: (...key) => share(`list ${JSON.stringify(key)}`, () => stateStore.list(...key)) as never,
   };
   const bumpBucket = groupCalls((buckets: string[]) => bumpBuckets(ports, buckets));
-  return { ...ports, stateStore: shared, bumpBucket };
+  const runners = new Map<string, (item: undefined) => Promise<unknown>>();
+  function shareRun<T>(key: string, run: () => Promise<T>): Promise<T> {
+    const join = runners.get(key) ?? groupCalls(run);
+    runners.set(key, join);
+    return join(undefined) as Promise<T>;
+  }
+  return { ...ports, stateStore: shared, bumpBucket, shareRun };
 }
 
 /** Calls that arrive during a run share the next one, so no caller gets an earlier run's result. */

@@ -14,6 +14,11 @@ const timeoutMs = 60_000;
 const peerTimeoutMs = 30_000;
 /** The routes of a busy reply queue keep changing, so they may never count as in effect. */
 const queueWaitMs = 5_000;
+const minCheckMs = 500;
+const maxCheckMs = 3_000;
+/** Each consumer reads several rows for a check, so many that open together check less often. */
+const checkMsPerConsumer = 3;
+let waitingCount = 0;
 
 interface RoutedConsumer {
   readonly destination: Destination;
@@ -40,6 +45,7 @@ export async function waitForRouting(
   const waitsForRank = outranksOthers && !isFifo(destination);
   if (isPlain && selector === undefined && !waitsForRank) return;
   let blockedMs = 0;
+  waitingCount += 1;
   await waitUntil(
     async (elapsedMs) => {
       const blockers = await registry.listBlockers();
@@ -60,7 +66,10 @@ export async function waitForRouting(
       return true;
     },
     [signal],
-  );
+    Math.min(Math.max(minCheckMs, waitingCount * checkMsPerConsumer), maxCheckMs),
+  ).finally(() => {
+    waitingCount -= 1;
+  });
 }
 
 function isPeerBlocker(blocker: string): boolean {

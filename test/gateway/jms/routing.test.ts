@@ -22,3 +22,19 @@ test.for([
   await vi.advanceTimersByTimeAsync(row.forMs);
   expect(await outcome).toBe(row.outcome);
 });
+
+test("subscribers that open together check less often", async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const listBlockers = vi.fn(async () => (Date.now() < 10_000 ? ["control"] : []));
+  const registry = { checkGrants() {}, listBlockers } as never;
+  const request = { destination: { kind: "topic", name: "prices" }, selector: undefined } as const;
+  const { context } = new FakeBroker();
+  const waits = Array.from({ length: 1_000 }, () =>
+    waitForRouting(context, registry, request, new AbortController().signal).then(() => Date.now()),
+  );
+  await vi.advanceTimersByTimeAsync(13_000);
+
+  expect((await Promise.all(waits))[0]).toBe(10_000);
+  expect(listBlockers.mock.calls.length).toBeLessThan(12_000);
+});

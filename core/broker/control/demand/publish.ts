@@ -65,17 +65,24 @@ export async function publishDemand(
   return { demand, revision, announcedGroups: wasAnnounced ? stored.value.groups : undefined };
 }
 
-/** Raises the versions of some buckets in the root row. */
+/**
+ * Raises the versions of some buckets in the root row. Every invocation that publishes demand writes
+ * that row, so a conflict gets a few more attempts before it fails the events.
+ */
 export async function bumpBuckets(
-  { stateStore, table }: ControlPorts,
+  ports: ControlPorts,
   buckets: readonly string[],
+  retriesLeft = 3,
 ): Promise<void> {
+  const { stateStore, table } = ports;
   const root = await demandRootRow(stateStore).read();
   // After a restore, the root keeps the old table id until recovery has finished.
   const tableId = root?.value.tableId ?? (await table.tableId());
   let bumped = root?.value ?? { tableId, buckets: {} };
   for (const bucket of buckets) bumped = withBucketBumped(bumped, bucket, tableId);
-  await demandRootRow(stateStore).write(bumped, root);
+  if (retriesLeft === 0) await demandRootRow(stateStore).write(bumped, root);
+  else if ((await demandRootRow(stateStore).tryWrite(bumped, root)) === "conflict")
+    await bumpBuckets(ports, buckets, retriesLeft - 1);
 }
 
 /**

@@ -24,13 +24,23 @@ test("bumps that start together share a write, and one that starts during it wai
 
 test("a failed write fails each of its bumps, and no later one", async () => {
   const { bump, readBuckets, write } = await createBumper();
-  write.mockResolvedValueOnce("conflict");
+  write.mockRejectedValueOnce(new Error("throttled"));
 
   const results = await Promise.allSettled(["00", "01"].map(bump));
   await bump("02");
 
   expect(results.map(({ status }) => status)).toEqual(["rejected", "rejected"]);
   expect(await readBuckets()).toEqual({ "02": 1 });
+});
+
+test.for([
+  [3, "fulfilled"],
+  [4, "rejected"],
+] as const)("a bump that meets %i conflicts is %s", async ([conflicts, status]) => {
+  const { bump, write } = await createBumper();
+  for (let index = 0; index < conflicts; index++) write.mockResolvedValueOnce("conflict");
+
+  expect(await Promise.allSettled([bump("00")])).toMatchObject([{ status }]);
 });
 
 test("equal reads share a call, but never one that began before them", async () => {
