@@ -59,7 +59,7 @@ export function createFakeBroker(
     readClaim: async () => undefined,
     sqs: stubClient(createSqsClients(setup)(region), respond),
     getLambda: () => stubClient(createLambdaClients(setup)(region), () => ({})),
-    sns: createSnsClients(setup)(region),
+    sns: stubClient(createSnsClients(setup)(region), () => ({})),
   };
 }
 

@@ -33,7 +33,6 @@ async function openNetwork(net: SimulatedNetwork) {
     }));
     return {
       ...fake,
-      sns: stubClient(fake.sns, () => ({})),
       config,
       stateStore,
       record: (await readBrokerRecord(stateStore)) ?? fake.record,

@@ -20,6 +20,7 @@ export function stubClient<C extends { readonly middlewareStack: unknown }>(
       step: "initialize",
       priority: "low",
       name: "stub",
+      override: true,
     },
   );
   return client;
