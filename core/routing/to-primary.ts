@@ -15,7 +15,10 @@ export function withPrimary(deadLetterId: string, primary: BrokerId): string {
   return `${primary}:${deadLetterId}`;
 }
 
-/** Lists the working links to the consumers of the primary that a newly replayed message names. */
+/**
+ * Lists the working links to the consumers of the primary that a newly replayed message names. A
+ * static link does not count, because no consumer is known behind it.
+ */
 export function listRoutesToPrimary(
   broker: OpenBreakers & { readonly config: { readonly connectors: readonly NetworkConnector[] } },
   message: Message,
@@ -29,6 +32,6 @@ export function listRoutesToPrimary(
     .filter(({ link, to }) => burial?.startsWith(`${to}:`) && !failed.includes(link))
     .map(({ link }) => link);
   return listReachable(message, filterViewForMessage(message, view), { connectors }).filter(
-    (candidate) => candidate.to === "link" && links.includes(candidate.link),
+    (candidate) => candidate.to === "link" && !candidate.isStatic && links.includes(candidate.link),
   );
 }
