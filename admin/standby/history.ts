@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { invalidArgument, SpanMqError, waitUntil } from "../../client/internal.ts";
-import { toDestinationKey } from "../../core/destination/destination.ts";
+import { awsDepthLagMs } from "../../core/config/timing.ts";
+import { type DestinationKey, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
 import { findSubscription, type NetworkSubscription } from "../../core/destination/virtual.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -14,22 +15,30 @@ import { countMessages } from "../brokers/queues.ts";
 import type { RecoveryResult, ReplayRequest } from "../types/standby.ts";
 import { formatUtc } from "./format.ts";
 import { runJobs } from "./job.ts";
-import { checkWaitOptions, defaultTimeoutMs } from "./wait.ts";
+import { checkWaitOptions, defaultTimeoutMs, getSettleMs } from "./wait.ts";
 
 export interface Journal {
   readonly primary: BrokerId;
   readonly standby: BrokerId;
 }
 
+/** When the brokers began to put new events into a subscription, in epoch milliseconds. */
+interface Adoption {
+  readonly firstAt: number;
+  /** From this time on, all of them do. */
+  readonly liveAt: number;
+}
+
 /** Covers dispatch's cached configuration, its running invocations and the publishers' clocks. */
-const overlapMs = 120_000;
+const awsOverlapMs = 120_000;
+
+export const partAdvice = "to replay only one broker's events, name it in --from (from in the API)";
 
 /**
  * Sends a network subscription the events in the journals. By default, it continues until every
  * broker has been putting new events into the subscription for two minutes.
  *
- * Crash window: some standbys may not have their job. A second run repeats the same dead-letter
- * ids, so the audit drops what the first has sent.
+ * Crash window: some standbys may not have their job. A second run repeats the others' events.
  */
 export async function replayHistory(
   network: AdminNetwork,
@@ -41,45 +50,68 @@ export async function replayHistory(
   const to = toDestinationKey(subscription.queue);
   checkTarget(subscription, job);
   const brokers = await openBrokers(network, subscription, journals, request);
-  const times = [...brokers.values()].map(({ record }) => record.adoptedAt?.[to]);
-  const undated = journals.find(({ primary }) => !brokers.get(primary)?.record.adoptedAt?.[to]);
-  const knownTimes = times.filter((time) => time !== undefined);
-  const liveAt = undated ? undefined : Math.max(...knownTimes) + overlapMs;
-  const until = request.until === undefined ? liveAt : job.until;
-  if (until === undefined)
-    throw invalidArgument(
-      `it is unknown when broker ${undated?.primary} adopted ${to}, because 0.13 deployed it or ` +
-        "the broker does not answer: set --until (until in the API) to at least two minutes " +
-        "after the last deployment that added it",
-    );
+  const adoption = findAdoption(journals, brokers, to, request);
+  const until = adoption && request.until === undefined ? adoption.liveAt : job.until;
   if (job.since >= until)
     throw invalidArgument(
       `${to} has had every event since ${formatUtc(until)}: choose an earlier --since, or set ` +
         "--until to deliver its events again",
     );
-  if (!job.isDryRun) await waitForCopies(journals, brokers, until === liveAt ? until : 0, request);
+  const endsAt = Math.min(until, adoption?.liveAt ?? Date.now() + awsOverlapMs);
+  if (!job.isDryRun) await waitForCopies(journals, brokers, endsAt, request);
 
   const selector = joinSelectors(job.selector, subscription.selector);
-  const history = until === liveAt ? { liveAt } : {};
+  const history = until === adoption?.liveAt ? { liveAt: until } : {};
+  const common = { ...job, to, until, history, ...(selector && { selector }) };
   const jobs = journals.map(({ primary, standby }) => {
-    const own = { id: randomUUID(), from: primary, to, until, history };
     const route = brokers.has(primary) && ({ prefersPrimary: true } as const);
-    const sent = { ...job, ...own, ...route, ...(selector && { selector }) };
-    return [brokers.get(standby) as AdminBroker, sent] as const;
+    const own = { ...common, ...route, id: randomUUID(), from: primary };
+    return [brokers.get(standby) as AdminBroker, own] as const;
   });
   const result = await runJobs(jobs, request);
-  const firstAt = undated ? 0 : Math.min(...knownTimes);
-  const start = undated ? "the subscription's deployment" : formatUtc(firstAt);
   const warnings = [
     result.warning,
-    until > firstAt && `events from ${start} until ${formatUtc(until)} can arrive twice`,
-    liveAt &&
-      until < liveAt &&
-      `events from ${formatUtc(until)} until ${formatUtc(liveAt)} can be missing`,
-    until === liveAt && "events that an earlier run without --until has sent are dropped",
+    ...describeOverlap(adoption, until),
     ...journals.map(({ primary }) => !brokers.has(primary) && describeSilentPrimary(primary)),
   ];
   return { ...result, until, warning: warnings.filter(Boolean).join("\n") };
+}
+
+/** Returns `undefined` if a broker's time is unknown, which only a request with `until` allows. */
+function findAdoption(
+  journals: readonly Journal[],
+  brokers: ReadonlyMap<BrokerId, AdminBroker>,
+  queue: DestinationKey,
+  { until }: ReplayRequest,
+): Adoption | undefined {
+  let [firstAt, liveAt] = [Infinity, 0];
+  for (const { primary } of journals) {
+    const broker = brokers.get(primary);
+    const adoptedAt = broker?.record.adoptedAt?.[queue];
+    if (!broker || adoptedAt === undefined) {
+      if (until !== undefined) return undefined;
+      throw invalidArgument(
+        `it is unknown when broker ${primary} adopted ${queue}, because 0.13 deployed it or ` +
+          "the broker does not answer: set --until (until in the API) to at least two minutes " +
+          "after the last deployment that added it",
+      );
+    }
+    // Only an emulator settles so soon. Its invocations are quick, and it has one clock.
+    const settleMs = getSettleMs(broker);
+    firstAt = Math.min(firstAt, adoptedAt);
+    liveAt = Math.max(liveAt, adoptedAt + (settleMs < awsDepthLagMs ? settleMs : awsOverlapMs));
+  }
+  return { firstAt, liveAt };
+}
+
+function describeOverlap(adoption: Adoption | undefined, until: number): string[] {
+  const end = formatUtc(until);
+  if (!adoption) return [`events from the subscription's deployment until ${end} can arrive twice`];
+  const { firstAt, liveAt } = adoption;
+  return [
+    ...(until > firstAt ? [`events from ${formatUtc(firstAt)} until ${end} can arrive twice`] : []),
+    ...(until < liveAt ? [`events from ${end} until ${formatUtc(liveAt)} can be missing`] : []),
+  ];
 }
 
 export function describeSilentPrimary(primary: BrokerId): string {
@@ -140,8 +172,6 @@ async function openBrokers(
   return brokers;
 }
 
-export const partAdvice = "to replay only one broker's events, name it in --from (from in the API)";
-
 /** Waits until the period is over, and no primary still has copies that its standby lacks. */
 async function waitForCopies(
   journals: readonly Journal[],
@@ -161,7 +191,7 @@ async function waitForCopies(
       if (isOver && (await countMessages(broker, [pending])) === 0) return true;
       const waitingFor = isOver
         ? `broker ${primary} to send its pending copies`
-        : `${formatUtc(endsAt)}, two minutes after the last broker adopted the subscription`;
+        : `every broker to fill the subscription itself, at ${formatUtc(endsAt)}`;
       if (Date.now() >= deadline)
         throw refuse(`waited for ${waitingFor}, so events would be missing: run "spanmq status"`);
       onProgress?.({

@@ -30,8 +30,7 @@ again with their ids: to the primary's consumers while it answers and has any, a
 its own. Each run delivers them again. An interrupted replay continues without this command.
 
 A network subscription gets every broker's events that match its selector, until two minutes after
-the last broker adopted it. Events in that overlap can arrive twice. Unless you set --until, a
-second run adds only the events that the first left out. A FIFO subscription is refused.
+the last broker adopted it. Events in that overlap can arrive twice. A FIFO subscription is refused.
 
 Replayed messages do not expire. Scheduled messages that were not delivered are skipped. A durable
 subscription that only the primary has gets the messages with new ids, and without "recovery".

@@ -31,7 +31,7 @@ await app.skipTime(halfHourMs);
 assert.deepEqual(await waitFor("expired", 1), ["o-3"]);
 
 // Analytics joins, and gets the large payments of the past. A local network has its subscriptions
-// from the start, so a purge makes this one new. `until` saves the replay's two-minute wait.
+// from the start, so a purge makes this one new. `until` includes the events that it has had.
 assert.equal((await admin.purge({ broker: "us", destination: "analytics" })).purged, 1);
 const analytics = await app.connect("eu");
 await analytics.consume("analytics", ({ text }) => record(`analysed ${text}`));

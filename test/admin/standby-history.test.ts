@@ -80,6 +80,11 @@ test("replays both journals until two minutes after the later adoption", async (
   ]);
 });
 
+test("allows an emulator only the time in which its counts settle", async () => {
+  const { replay } = setUp({ euRecord: { countSettleMs: 3_000 } });
+  expect(await replay()).toMatchObject({ until: adoptedAt + 3_000 });
+});
+
 test.for([
   ["an unknown time", { adoptedAt: undefined }, liveAt, "the subscription's deployment until"],
   ["an early end", {}, since + 1, "can be missing"],

@@ -4,7 +4,7 @@ import { connect, type SendOptions, transactional } from "../../../client/index.
 import { minuteMs } from "../../support/durations.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "../enforced-account.ts";
-import { getTable, regions } from "../network.ts";
+import { getAddresses, getTable, regions } from "../network.ts";
 import type { Broker } from "../plan.ts";
 import { pair } from "./new-standby.ts";
 
@@ -12,14 +12,20 @@ const brokers = ["us", "eu"] as const;
 
 function describeNetwork(subscriptions: object) {
   return prepareNetwork({
-    defaults: { topics: ["events", "events.fifo"], queues: ["payments", "payments.fifo"] },
+    defaults: {
+      topics: ["events", "events.fifo", "unread"],
+      queues: ["payments", "payments.fifo", "static"],
+      destinationPolicies: [{ destination: "queue://static", replayWhenNoConsumers: false }],
+    },
     bestEffortFifoQueues: ["payments.fifo"],
     subscriptions: { ledger: { topic: "events" }, ...subscriptions },
     brokers: {
       us: { region: regions.us, largeMessages: true },
       eu: { region: regions.eu, largeMessages: true },
     },
-    links: [{ link: "us <-> eu", standby: "sync" }],
+    links: [
+      { link: "us <-> eu", standby: "sync", staticallyIncludedDestinations: ["queue://static"] },
+    ],
   });
 }
 
@@ -27,6 +33,7 @@ const before = describeNetwork({});
 const after = describeNetwork({
   mail: { topic: "events", selector: "optOut IS NULL" },
   stats: { topic: "events.fifo" },
+  first: { topic: "unread" },
 });
 
 async function start({ enforcesNamedFunctions = true } = {}) {
@@ -107,8 +114,6 @@ test("sends each broker's matching events once, and only to the new subscription
     { from: "us", sent: 3 },
   ]);
   expect(result.warning).toContain("can arrive twice");
-  // An operator who lost the first command runs it again.
-  await replay({ since: since + 1 });
   await sleep(minuteMs);
 
   expect(mail.map((text) => text.trim()).sort()).toEqual([
@@ -143,8 +148,37 @@ test("leaves no gap when brokers deploy in turn, and the command follows at once
   await sleep(minuteMs);
 
   expect(until).toBeGreaterThanOrEqual(deployedAt + 2 * minuteMs);
-  expect([...waits].join()).toContain("two minutes after the last broker adopted");
+  expect([...waits].join()).toContain("every broker to fill");
   expect(new Set(mail)).toEqual(new Set(sent));
+});
+
+test("delivers a plain SNS event that nobody subscribed to, and again after a purge", async () => {
+  const { aws, collect, deploy, replay, openAdmin } = await start();
+  await sleep(minuteMs);
+  const TopicArn = getAddresses("us").destinationArn({ kind: "topic", name: "unread" });
+  const input = { TopicArn, Message: "plain" };
+  aws.perform({ service: "sns", operation: "Publish", region: regions.us, input });
+  await sleep(minuteMs);
+  await deploy(after);
+  const request = { destination: "topic://unread", subscription: { subscriptionName: "first" } };
+  await replay(request);
+  await sleep(minuteMs);
+  const admin = await openAdmin();
+  expect(await admin.purge({ broker: "eu", destination: "first" })).toMatchObject({ purged: 1 });
+  await sleep(minuteMs);
+  const first = await collect("first");
+  await replay(request);
+  await sleep(minuteMs);
+  expect(first).toEqual(["plain"]);
+});
+
+test("waits for an until that is still within the overlap", async () => {
+  const { deploy, replay } = await start();
+  await deploy(after);
+  const waits = new Set<string>();
+  const onProgress = ({ waitingFor = "" }) => waits.add(waitingFor);
+  await replay({ until: Date.now() + 10 * minuteMs, onProgress });
+  expect([...waits].join()).toContain("every broker to fill");
 });
 
 test("waits for the copies that a standby has refused", async () => {
@@ -265,3 +299,26 @@ test.for([
     expect([arrivals, commits]).toEqual([["us", "us"], ["us"]]);
   },
 );
+
+test.for([
+  ["has no consumer", "payments"],
+  ["has no consumer behind a static link", "static"],
+  ["is behind a stopped link", "payments"],
+  ["has paused the queue", "payments"],
+] as const)("a replay reaches a consumer if the primary %s", async ([state, queue]) => {
+  const { clients, collect, openAdmin, since } = await start();
+  const admin = await openAdmin();
+  const texts = await collect(queue, state.startsWith("has no") ? ["eu"] : ["us"]);
+  await sleep(minuteMs);
+  await clients.us.send(queue, "paid");
+  await sleep(minuteMs);
+  const atStandby = await collect(queue, state.startsWith("has no") ? [] : ["eu"]);
+  const pause = { destination: queue, broker: "us" };
+  if (state.includes("stopped")) await admin.stopLink("eu -> us");
+  if (state.includes("paused")) await admin.pauseQueue(pause);
+  await admin.replay({ destination: queue, from: "us", since });
+  await sleep(minuteMs);
+  if (state.includes("paused")) await admin.resumeQueue(pause);
+  await sleep(minuteMs);
+  expect([...texts, ...atStandby]).toEqual(["paid", "paid"]);
+});

@@ -187,14 +187,12 @@ async function replayCopies(
 
 /**
  * The dead-letter id lets the message pass each broker's audit once per job, even if it has had
- * several stays. The dead letters of one message remain distinct. All jobs that fill the time before
- * a subscription's `liveAt` count as one.
+ * several stays. The dead letters of one message remain distinct.
  */
 function toReplayed({ context, request }: ReplayJob, message: Message): Message {
   const { originalDestination, copyMarks: _marks, position: _position, ...rest } = message;
   const deadLetter = (originalDestination && message.burial) ?? "";
-  const run = request.history?.liveAt ?? request.id;
-  const burial = context.identity.hash(`replay|${run}|${deadLetter}`).slice(0, 16);
+  const burial = context.identity.hash(`replay|${request.id}|${deadLetter}`).slice(0, 16);
   return {
     ...rest,
     destination: toDestination(request.to ?? request.destination),
