@@ -109,7 +109,9 @@ async function runRound(
   const { action, sessions = 1, commitEvery = 0, isAsync = false } = row;
   // The test broker sends no advisories, and a client that watches them could not reply.
   const url = `tcp://127.0.0.1:${port}?jms.watchTopicAdvisories=false&jms.useAsyncSend=${isAsync}`;
-  const round = { action, url, queue, messages, sessions, commitEvery };
+  // With the default prefetch, ActiveMQ stops delivering before a transaction has 5,000 messages.
+  const prefetch = action === "commitBatch" ? "&jms.prefetchPolicy.queuePrefetch=100" : "";
+  const round = { action, url: url + prefetch, queue, messages, sessions, commitEvery };
   return 1_000 * (await application.request<number>(round));
 }
 
