@@ -16,6 +16,8 @@ const dispatchTimeoutMs = 30_000;
 const maxHops = 4;
 /** A new queue costs a message its first receive. One that needs more than two is stuck. */
 const maxHealthyReceives = 2;
+/** SSM holds the key that signs a released message. */
+const neededServices = ["sqs", "dynamodb", "lambda", "ssm"] as const;
 
 /**
  * Moves the scheduled messages of a local network forward in time.
@@ -60,7 +62,10 @@ export class SkippedTime {
     return this.#tasks.drain();
   }
 
-  /** Releases the messages whose remaining delay ends after a skip. The next pass retries a failure. */
+  /**
+   * Releases what a skip could not: a message with some delay left, one whose region returns, and
+   * a standby's copy that a promotion recovers. The next pass retries a failure.
+   */
   async #keepReleasing(): Promise<void> {
     const { signal } = this.#stopping;
     for (;;) {
@@ -93,8 +98,9 @@ export class SkippedTime {
     const read = this.#brokers.map((broker) =>
       this.#whileWorking(broker, async () => {
         const record = await readBrokerRecord(broker.stateStore);
-        const waiting = record ? await listWaiting(broker, record, this.#getQueues(broker)) : [];
-        return record && { ...record, waiting: waiting.map((each) => ({ ...each, broker })) };
+        if (!record) return undefined;
+        const waiting = await listWaiting(broker, record, this.#getQueues(broker));
+        return { ...record, waiting: waiting.map((each) => ({ ...each, broker })) };
       }),
     );
     const states = (await Promise.all(read)).filter((state) => state !== undefined);
@@ -138,9 +144,7 @@ export class SkippedTime {
   }
 
   #isWorking({ region }: LocalBroker): boolean {
-    return !(["sqs", "dynamodb", "lambda"] as const).some((service) =>
-      this.#outages.isDown(region, service),
-    );
+    return !neededServices.some((service) => this.#outages.isDown(region, service));
   }
 
   /** Returns `undefined` if a drill stops the broker before or during the work, which may hang. */

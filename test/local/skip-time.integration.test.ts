@@ -1,9 +1,10 @@
 // The tests share one network, and the last one loses a region.
 import { ReceiveMessageCommand, SendMessageCommand } from "@aws-sdk/client-sqs";
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { connectAdmin } from "../../admin/index.ts";
 import { countQueueMessages } from "../../aws/sqs/depths.ts";
 import type { Client } from "../../client/index.ts";
+import { headerAttribute } from "../../core/message/wire/attributes.ts";
 import { type LocalNetwork, startNetwork } from "../../local/network.ts";
 import { minuteMs } from "../support/durations.ts";
 import { eventually, longWait } from "../support/eventually.ts";
@@ -26,7 +27,10 @@ beforeAll(async () => {
   network = await startNetwork(
     {
       network: "skip",
-      defaults: { queues: ["timeouts", "plain"], topics: ["sales"] },
+      defaults: {
+        queues: ["timeouts", { name: "plain", entry: true }, "unread"],
+        topics: ["sales"],
+      },
       subscriptions: { mail: { topic: "sales" } },
       brokers: { us: { region: regions.us, destinationPolicies }, eu: { region: regions.eu } },
       links: ["us <-> eu"],
@@ -75,9 +79,26 @@ test("has dispatched short, long and SQS's delays in order when it resolves", as
   const delayed = { QueueUrl: queueUrl("spanmq-skip-eu-q-plain"), MessageBody: "12" };
   const { sqs } = network.clientsFor(regions.eu);
   await sqs.send(new SendMessageCommand({ ...delayed, DelaySeconds: 720 }));
+  const entry = { QueueUrl: network.entryUrl("eu", "queue://plain"), MessageBody: "11" };
+  await sqs.send(new SendMessageCommand({ ...entry, DelaySeconds: 660 }));
   await eu.send("queue://plain", "1", after(1));
   await network.skipTime(30 * minuteMs);
-  expect(await receivePlain()).toEqual(["1", "10", "12", "20", "30"]);
+  expect(await receivePlain()).toEqual(["1", "10", "11", "12", "20", "30"]);
+});
+
+test("moves neither a received message nor another delay in the ingress queue", async () => {
+  await eu.send("queue://plain", "postponed", after(1));
+  await network.skipTime(minuteMs);
+  expect(await receivePlain()).toEqual(["postponed"]);
+  const { sqs } = network.clientsFor(regions.eu);
+  const QueueUrl = queueUrl("spanmq-skip-eu-sys-ingress");
+  const MessageAttributes = { [headerAttribute]: { DataType: "String", StringValue: '{"v":1}' } };
+  await sqs.send(
+    new SendMessageCommand({ QueueUrl, MessageBody: "held", MessageAttributes, DelaySeconds: 900 }),
+  );
+  await network.skipTime(120 * minuteMs);
+  expect(await receivePlain()).toEqual([]);
+  expect(await countQueueMessages(sqs, QueueUrl)).toBe(1);
 });
 
 test("orders several brokers' messages, and neither revives nor expires one", async () => {
@@ -103,11 +124,25 @@ test("lets the rest of a delay pass in real time", async () => {
   await eventually(() => received).toEqual(["soon"]);
 });
 
+test.for(["sqs", "dynamodb", "lambda", "ssm"] as const)(
+  "does not wait for a broker whose %s hangs, and applies the skip afterwards",
+  async (service) => {
+    await us.send(queue, service, after(30));
+    await network.skipTime(0);
+    network.fail("us", { service, mode: "hang" });
+    onTestFinished(() => network.restore("us"));
+    expect(await skip(30)).toEqual([]);
+    network.restore("us");
+    expect(await skip(0)).toEqual([service]);
+  },
+);
+
 test.for([-1, Number.NaN, Infinity, "30m", undefined])("refuses the duration %o", async (bad) => {
   await expect(network.skipTime(bad as number)).rejects.toThrow(/needs milliseconds/);
 });
 
 test("delivers each message once through the loss and return of its region", async () => {
+  await us.send("queue://unread", "released but unread", after(16));
   await us.send(queue, "released", after(16));
   await us.send(queue, "short", after(14));
   await us.publish("sales", "released event", after(15.5));
@@ -125,6 +160,10 @@ test("delivers each message once through the loss and return of its region", asy
   const admin = await connectAdmin({ network: "skip", broker: "eu", env });
   await admin.promote({ from: "us", to: "eu" });
   await eventually(() => received).toEqual(["due in the outage"]);
+  // The standby's copy still has its real time.
+  const unread: string[] = [];
+  await eu.consume("queue://unread", ({ text }) => void unread.push(text));
+  await eventually(() => unread).toEqual(["released but unread"]);
   await network.skipTime(20 * minuteMs);
   await eventually(() => received).toEqual(["due in the outage", "event", "long"]);
 
@@ -135,4 +174,5 @@ test("delivers each message once through the loss and return of its region", asy
   // The short delay leaves this queue only after the primary has confirmed its demotion.
   await eventually(() => countQueueMessages(sqs, queueUrl("spanmq-skip-us-sys-ingress"))).toBe(0);
   expect(await skip(60)).toEqual(["due in the outage", "event", "long"]);
+  expect(unread).toHaveLength(1);
 }, 180_000);
