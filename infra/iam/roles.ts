@@ -1,12 +1,13 @@
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
 import { toQueue } from "../../core/config/homes.ts";
+import { listWrittenJournals } from "../../core/config/standby.ts";
 import type { Addresses } from "../../core/destination/addresses.ts";
 import { isAdvisoryTopic } from "../../core/destination/advisory-topic.ts";
 import { findExisting } from "../../core/destination/existing.ts";
 import { buildArn } from "../../core/destination/location.ts";
 import { encodeId } from "../../core/destination/physical-name.ts";
-import { getMarkerReadPermission } from "../access/cancellations.ts";
+import { allMarkersCondition, getMarkerReadPermission } from "../access/cancellations.ts";
 import {
   getAllQueuesArnPattern,
   getClientQueueArnPattern,
@@ -88,8 +89,20 @@ export function getDispatchPermissions(topology: Topology): readonly Permission[
     },
     { actions: batchingAuditActions, resources: [local.tableArn(local.auditTable)] },
     getMarkerReadPermission(local),
+    ...getMarkerCopyPermissions(topology),
     { actions: ["ssm:GetParameter"], resources: [local.parameterArn(local.keyParameter)] },
   ];
+}
+
+/**
+ * Lets dispatch copy pending cancellations to its partners. A hub's tables would not fit into the
+ * copies' managed policy, but the CDK splits a role's own.
+ */
+function getMarkerCopyPermissions({ config, local }: Topology): Permission[] {
+  const partners = local.partners?.brokers ?? [];
+  if (partners.length === 0 || listWrittenJournals(config).length === 0) return [];
+  const resources = partners.map(({ tableArn, auditTable }) => tableArn(auditTable));
+  return [{ actions: ["dynamodb:UpdateItem"], resources, conditions: allMarkersCondition }];
 }
 
 /**

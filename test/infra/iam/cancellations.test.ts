@@ -2,9 +2,14 @@ import { Stack } from "aws-cdk-lib";
 import { expect, test } from "vitest";
 import { getBrokerConfig } from "../../../core/config/network.ts";
 import { brokerId } from "../../../core/ids.ts";
-import { buildPolicyDocument, type GrantSelection } from "../../../infra/access/policy-document.ts";
+import {
+  buildPolicyDocument,
+  type GrantSelection,
+  maxPolicyLength,
+} from "../../../infra/access/policy-document.ts";
 import { getTopology, type Topology } from "../../../infra/config/topology.ts";
 import { admitPartners, admitPrimaries } from "../../../infra/iam/audit-table.ts";
+import { getCopyPermissions } from "../../../infra/iam/standby.ts";
 import { parseValidNetwork } from "../../core/config/parse.ts";
 
 function describeBroker(broker: string, eu: object = {}): Topology {
@@ -100,3 +105,20 @@ test.for(["111111111111", "222222222222"])(
     ]);
   },
 );
+
+test("the copies' managed policy fits a standby of as many primaries as a broker can link to", () => {
+  const destinationPolicies = [{ destination: "queue://>", standby: "hub" }];
+  const spokes = Array.from({ length: 25 }, (_, index) => `spoke${index}`);
+  const account = "111111111111";
+  const spoke = { region: "us-east-1", account, destinationPolicies };
+  const network = parseValidNetwork({
+    network: "shop",
+    brokers: {
+      hub: { region: "eu-west-1", account },
+      ...Object.fromEntries(spokes.map((name) => [name, spoke])),
+    },
+    links: spokes.map((name) => `${name} <-> hub`),
+  });
+  const hub = getTopology(getBrokerConfig(network, brokerId("hub")), network.brokers);
+  expect(JSON.stringify(getCopyPermissions(hub)).length).toBeLessThan(maxPolicyLength);
+});
