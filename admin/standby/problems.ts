@@ -100,7 +100,7 @@ function isAutomatic(reports: readonly StandbyReport[], primary: string, standby
 }
 
 function describePending(config: BrokerConfig, standby: string): string {
-  const text = `Copies wait at ${config.broker}, so some of its messages are unprotected.`;
+  const text = `Copies or cancellations wait at ${config.broker}, so some of its messages are unprotected.`;
   const others = nameOtherCopyTargets(config, standby);
   if (others.length === 0) return text;
   return (

@@ -8,6 +8,28 @@ import type { Candidate } from "./candidate.ts";
 import { FailoverError } from "./errors.ts";
 import type { BrokerSelection } from "./selection.ts";
 
+/**
+ * Implements a failover connection's `cancelScheduled`. If the active broker fails before it has
+ * told its partner, the connection moves, as it does for a send, and cancels from there.
+ */
+export async function cancelWithFailover(
+  selection: BrokerSelection,
+  destination: string,
+  messageId: string,
+): Promise<void> {
+  const { active, candidates } = selection;
+  const asked = listBrokersToAsk(selection, destination);
+  try {
+    await cancelEverywhere(asked, destination, messageId);
+  } catch (error) {
+    const hasActiveFailed = error instanceof FailoverError && error.broker === active.broker;
+    if (!hasActiveFailed || asked.length === candidates.length) throw error;
+    await selection.checkActive();
+    if (selection.active === active) throw error;
+    await cancelEverywhere(listBrokersToAsk(selection, destination), destination, messageId);
+  }
+}
+
 /** Cancels at every listed broker, because any of them may have accepted the message. */
 export async function cancelEverywhere(
   candidates: readonly Candidate[],

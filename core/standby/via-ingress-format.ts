@@ -90,12 +90,15 @@ export function encodePendingMarker({ partner, id, destination }: PendingMarker)
   };
 }
 
-/** Returns `undefined` for any other record. */
+/**
+ * Returns `undefined` for any other record. No client names a composite, whose key could exceed
+ * DynamoDB's limit and fail the shared read of a whole batch.
+ */
 export function decodePendingMarker(wire: WireMessage): PendingMarker | undefined {
   if (!isMarked(wire) || readTextAttribute(wire.attributes, markerAttribute) !== "cancellation")
     return undefined;
   const fields = pendingMarkerSchema().safeParse(parseJson(wire.body)).data;
-  if (!fields) return undefined;
+  if (!fields || fields.destination.includes(",")) return undefined;
   const destination = parseDestination(fields.destination);
   return "fault" in destination ? undefined : { ...fields, destination };
 }

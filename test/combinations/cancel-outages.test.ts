@@ -4,7 +4,7 @@ import { toQueueFields } from "../../aws/transport/codec.ts";
 import { connect } from "../../client/index.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
-import { encodePendingMarker } from "../../core/standby/via-ingress-format.ts";
+import { decodePendingMarker, encodePendingMarker } from "../../core/standby/via-ingress-format.ts";
 import { minuteMs } from "../support/durations.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -127,6 +127,19 @@ test("a failover connection cancels without its standby, and after it has moved 
   expect(await receive("us", 3)).toEqual(["unpaid"]);
 });
 
+test.for(["error", "hang"] as const)(
+  "a failover connection moves to cancel after its primary's %s",
+  async (mode) => {
+    const { aws, sender, hasMarker } = await start();
+    const brokers = [sender.at("us"), sender.at("eu")];
+    await using client = await connect({ ...sender.options, brokers });
+    const id = await client.send(timeouts, "paid", after(30));
+    aws.fail(regions.us, mode);
+    await client.cancelScheduled(timeouts, id);
+    expect([client.broker, hasMarker("eu", id)]).toEqual(["eu", true]);
+  },
+);
+
 test("a failover connection cancels a name without a scheme while its standby hangs", async () => {
   const { aws, sender, hasMarker } = await start();
   const brokers = [sender.at("us"), sender.at("eu")];
@@ -154,6 +167,24 @@ test("a promoted broker tells the lost one, which may be promoted later", async 
   await loseAndPromote("eu", "us");
   expect(dueAt).toBeGreaterThan(Date.now());
   expect(await receive("us", (dueAt - Date.now()) / minuteMs + 1)).toEqual(["unpaid"]);
+});
+
+test("a cancellation that is pending through a promotion and its end spares a later send", async () => {
+  const { aws, admin, us, eu, receive, loseAndPromote, listFaults } = await start(oneWay);
+  const again = { ...after(20), deduplicationId: "o-2" };
+  const ids = [await us.send(timeouts, "paid", after(12)), await us.send(timeouts, "old", again)];
+  await us.send(timeouts, "unpaid", after(20));
+  await sleep(20_000);
+  await loseAndPromote("us", "eu");
+  for (const id of ids) await eu.cancelScheduled(timeouts, id);
+  await eu.send(timeouts, "scheduled again", again);
+  await eu.close();
+  await sleep(2 * minuteMs);
+
+  aws.restore(regions.us);
+  await admin.endPromotion(pair);
+  expect(await receive("us", 22)).toEqual(["scheduled again", "unpaid"]);
+  expect(await listFaults("eu")).not.toContain("cancelled");
 });
 
 test("rejects under fail, or if SQS refuses too, and loses no accepted cancellation", async () => {
@@ -187,6 +218,23 @@ test("rejects under fail, or if SQS refuses too, and loses no accepted cancellat
   expect(hasMarker("eu", id)).toBe(true);
 });
 
+test("a batch of pending cancellations reports its fault once", async () => {
+  const { aws, calls, us } = await start(oneWay);
+  aws.failService(regions.eu, "dynamodb");
+  const ids = Array.from({ length: 10 }, (_, index) => `dedup-${String(index).repeat(32)}`);
+  await Promise.all(ids.map((id) => us.cancelScheduled(timeouts, id)));
+  await us.close();
+  calls.length = 0;
+  await sleep(3 * minuteMs);
+  const count = (operation: RegExp, text: string): number =>
+    calls.filter(
+      (call) => operation.test(call.operation) && JSON.stringify(call.input).includes(text),
+    ).length;
+  const reports = count(/GetItem/, "cancellations|eu");
+  expect(reports).toBeGreaterThan(0);
+  expect(reports).toBeLessThanOrEqual(count(/BatchGetItem/, "cancelled|"));
+});
+
 test("a queued request without a marker cancels nothing", async () => {
   const { aws, us, receive, hasMarker } = await start(oneWay);
   const id = await us.send(timeouts, "unpaid", after(1));
@@ -197,4 +245,10 @@ test("a queued request without a marker cancels nothing", async () => {
   aws.perform({ service: "sqs", operation: "SendMessage", region: regions.us, input });
   expect(await receive("us", 2)).toEqual(["unpaid"]);
   expect(hasMarker("eu", id)).toBe(false);
+});
+
+test("a queued request names no composite, whose key could fail the reads of its whole batch", () => {
+  const destination = toDestination(`${timeouts},${strict}`);
+  const wire = encodePendingMarker({ partner: brokerId("eu"), id: "m", destination });
+  expect(decodePendingMarker(wire)).toBeUndefined();
 });

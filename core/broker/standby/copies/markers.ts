@@ -4,6 +4,7 @@ import { listPartners } from "../../../config/journals.ts";
 import { maxPendingRetryMs } from "../../../config/standby-waits.ts";
 import { getBackOffSeconds } from "../../../delivery/back-off.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
+import type { BrokerId } from "../../../ids.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import { decodePendingMarker, type PendingMarker } from "../../../standby/via-ingress-format.ts";
 import type { DispatchPorts } from "../../dispatch-ports.ts";
@@ -14,42 +15,57 @@ import type { CopyPorts } from "./ports.ts";
 
 type Ports = CopyPorts & Pick<DispatchPorts, "views" | "cancellations" | "standbyMarkers">;
 
+interface ReceivedMarker {
+  readonly record: TransportRecord;
+  readonly pending: PendingMarker;
+}
+
 /** Handles a batch of the queue of pending copies. A silent table does not hold up the copies. */
 export async function retryPendingRecords(
   ports: Ports,
   records: readonly TransportRecord[],
 ): Promise<readonly RecordOutcome[]> {
   const copies: TransportRecord[] = [];
-  const markers: Promise<RecordOutcome>[] = [];
+  const markers: ReceivedMarker[] = [];
   for (const record of records) {
     const pending = decodePendingMarker(record);
-    if (pending) markers.push(retryMarker(ports, record, pending));
+    if (pending) markers.push({ record, pending });
     else copies.push(record);
   }
-  return (await Promise.all([retryPendingCopies(ports, copies), ...markers])).flat();
+  const outcomes = await Promise.all([
+    retryPendingCopies(ports, copies),
+    retryMarkers(ports, markers),
+  ]);
+  return outcomes.flat();
 }
 
-/** Retries the record until its partner has the marker, or leaves the configuration. */
-async function retryMarker(
+/**
+ * Retries each record until its partner has the marker, or leaves the configuration. A batch
+ * reports once for each partner, because all reports read the same row.
+ */
+async function retryMarkers(
   ports: Ports,
-  { ref, receiveCount }: TransportRecord,
-  pending: PendingMarker,
-): Promise<RecordOutcome> {
-  try {
-    await copyMarker(ports, pending);
-    return { ref, action: "delete", steps: [] };
-  } catch (error) {
-    const { partner } = pending;
-    const fault = {
-      id: `cancellations|${partner}`,
-      what: `cannot tell broker ${partner} of cancelled messages, and keeps retrying`,
-      resource: partner,
-      error: describeError(error),
-    };
+  markers: readonly ReceivedMarker[],
+): Promise<readonly RecordOutcome[]> {
+  const errors = new Map<BrokerId, string>();
+  const outcomes = await Promise.all(
+    markers.map(async ({ record: { ref, receiveCount }, pending }): Promise<RecordOutcome> => {
+      try {
+        await copyMarker(ports, pending);
+        return { ref, action: "delete", steps: [] };
+      } catch (error) {
+        errors.set(pending.partner, describeError(error));
+        const delaySeconds = Math.min(maxPendingRetryMs / 1_000, getBackOffSeconds(receiveCount));
+        return { ref, action: "retry", delaySeconds, steps: [] };
+      }
+    }),
+  );
+  for (const [partner, error] of errors) {
+    const what = `cannot tell broker ${partner} of cancelled messages, and keeps retrying`;
+    const fault = { id: `cancellations|${partner}`, what, resource: partner, error };
     await reportFault(ports.stateStore, fault, ports.standby.clock());
-    const delaySeconds = Math.min(maxPendingRetryMs / 1_000, getBackOffSeconds(receiveCount));
-    return { ref, action: "retry", delaySeconds, steps: [] };
   }
+  return outcomes;
 }
 
 /**
