@@ -1,3 +1,4 @@
+import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { feedRows, helloRows, linkRows } from "../../core/broker/state/rows.ts";
 import type { NetworkConnector } from "../../core/config/broker-config.ts";
 import { listLinkLanes } from "../../core/config/fifo-lanes.ts";
@@ -75,13 +76,26 @@ async function readReceivingEnd(
   const end = { link, name, from, to, state: "unknown", inbound: messages + fifoMessages } as const;
   const queue = addresses.inbound(link, false);
   if (!queue || messages === 0) return end;
-  // If only control is down, dispatch still takes the probes. It then shows itself by its retries.
-  const [heard, feed] = await Promise.all([
-    helloRows(stateStore).read(link),
-    feedRows(stateStore).read(queue.arn),
-  ]);
-  const consumedUntil = Math.max(heard?.value.hello.counter ?? 0, feed?.value.retryDueAt ?? 0);
-  return { ...end, reading: { messages, readAt, consumedUntil } };
+  const { hello, heardAt = 0 } = (await helloRows(stateStore).read(link))?.value ?? {};
+  const maxTaken = await countProbesAtControl(broker, queue.arn, heardAt);
+  return { ...end, reading: { messages, readAt, heardUntil: hello?.counter ?? 0, maxTaken } };
+}
+
+/**
+ * Dispatch passes probes to the control queue even while control is down. Returns the most that can
+ * wait there. Only a standby's dispatch records all its work, which can show that it has taken none.
+ */
+async function countProbesAtControl(
+  broker: AdminBroker,
+  inboundArn: string,
+  heardAt: number,
+): Promise<number> {
+  const { config, addresses, stateStore } = broker;
+  const feed = config.primaries && (await feedRows(stateStore).read(inboundArn));
+  if (feed && feed.value.workedAt <= heardAt) return 0;
+  const queue = getQueueEndpoint(addresses.own, addresses.own.controlQueue);
+  // The tick reports a queue that cannot be read, and `status` must still show that fault.
+  return countMessages(broker, [queue]).catch(() => Infinity);
 }
 
 /**
@@ -111,7 +125,9 @@ export function mergeLinkEnds(
 
 function withoutProbes({ probes, reading, ...link }: LinkEnd): LinkStatus {
   if (!probes || !reading || link.inbound === undefined) return link;
-  return { ...link, inbound: link.inbound - countWaitingProbes(probes, reading) };
+  const { certain, possible } = countWaitingProbes(probes, reading);
+  const inbound = link.inbound - certain;
+  return { ...link, inbound, ...(possible > 0 && { possibleProbes: possible }) };
 }
 
 export function describeLink(

@@ -6,6 +6,8 @@ export interface WaitingTotals {
   readonly inQueues: number;
   readonly unrouted: number;
   readonly inLinks: number;
+  /** How many of `inLinks` and `total` may be the links' probes instead. */
+  readonly possibleProbes: number;
   /** False if a broker, a queue or a link's end was not read, so that more messages may wait. */
   readonly isComplete: boolean;
 }
@@ -26,21 +28,32 @@ export function countWaiting(status: NetworkStatus): WaitingTotals {
     unreachable.length === 0 &&
     ![...linkEnds, ...parked].includes(undefined) &&
     brokers.every(({ unreadQueues, unreadableQueues }) => !unreadQueues && !unreadableQueues);
-  return { total: inQueues + unrouted + inLinks, inQueues, unrouted, inLinks, isComplete };
+  const possibleProbes = sum(links.map((link) => link.possibleProbes));
+  const total = inQueues + unrouted + inLinks;
+  return { total, inQueues, unrouted, inLinks, possibleProbes, isComplete };
 }
 
-/** Returns such as "13", "at least 13" or "unknown". An incomplete count is never "0". */
-export function formatWaiting({ total, isComplete }: WaitingTotals): string {
-  if (isComplete) return total.toLocaleString("en-US");
-  return total === 0 ? "unknown" : `at least ${total.toLocaleString("en-US")}`;
+/** Returns such as "13", "12 to 13", "at least 13" or "unknown". An incomplete count is never "0". */
+export function formatWaiting({ total, possibleProbes, isComplete }: WaitingTotals): string {
+  if (isComplete) return formatRange(total, possibleProbes);
+  return total > possibleProbes ? `at least ${formatRange(total - possibleProbes)}` : "unknown";
 }
 
 /** Returns such as "5 unrouted, 8 in links", or an empty string if no message was counted. */
-export function formatWaitingPlaces({ inQueues, unrouted, inLinks }: WaitingTotals): string {
-  return Object.entries({ "in queues": inQueues, unrouted, "in links": inLinks })
-    .filter(([, count]) => count > 0)
-    .map(([place, count]) => `${count.toLocaleString("en-US")} ${place}`)
-    .join(", ");
+export function formatWaitingPlaces(totals: WaitingTotals): string {
+  const { inQueues, unrouted, inLinks, possibleProbes } = totals;
+  const places = [
+    inQueues > 0 && `${formatRange(inQueues)} in queues`,
+    unrouted > 0 && `${formatRange(unrouted)} unrouted`,
+    inLinks > 0 && `${formatRange(inLinks, possibleProbes)} in links`,
+  ];
+  return places.filter(Boolean).join(", ");
+}
+
+/** Returns such as "8", or "7 to 8" if one of them may be a probe. */
+export function formatRange(count: number, possibleProbes = 0): string {
+  const most = count.toLocaleString("en-US");
+  return possibleProbes > 0 ? `${formatRange(count - possibleProbes)} to ${most}` : most;
 }
 
 function sum(counts: readonly (number | undefined)[]): number {

@@ -222,11 +222,10 @@ export interface LinkStatus {
   readonly answeredAt?: number;
   /** Messages that wait at the sending broker for this link. */
   readonly undelivered?: number;
-  /**
-   * Messages that have crossed and that the receiving broker has not routed yet. It can include a
-   * probe of the last minute.
-   */
+  /** Messages that have crossed and that the receiving broker has not routed yet. */
   readonly inbound?: number;
+  /** How many of `inbound` may be unanswered probes instead. Absent if there are none. */
+  readonly possibleProbes?: number;
 }
 
 /** A JMS bridge of the network file, with its ends and status. */

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { LinkStatus } from "../../admin/index.ts";
 import { formatLinkState } from "../../admin/links/format-state.ts";
+import { formatRange } from "../../admin/status/totals.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { openAdmin, openAdminNetwork } from "../network/connection.ts";
 import { parseDurationMs } from "../terminal/arguments.ts";
@@ -20,7 +21,8 @@ export const linkColumns: Columns<LinkStatus> = {
   STATE: formatLinkState,
   LAG: ({ lagMs }) => (lagMs === undefined ? undefined : `${lagMs} ms`),
   UNDELIVERED: ({ undelivered }) => undelivered,
-  INBOUND: ({ inbound }) => inbound,
+  INBOUND: ({ inbound, possibleProbes }) =>
+    inbound && possibleProbes ? formatRange(inbound, possibleProbes) : inbound,
 };
 
 const stopEffect = "Queue messages wait, but non-durable subscribers miss topic messages.";

@@ -1,6 +1,6 @@
 // Probes wait in a link's inbound queue while the peer is down, and SQS counts them like messages.
-// The sender tallies them, so that an operator's tools can leave them out. Whatever is in doubt
-// counts as a message.
+// The sender tallies them, so that an operator's tools can leave them out. A probe that the count
+// may not include is not subtracted, because that could hide a message.
 
 /** The probes that the peer's queue has accepted since the last answered one. */
 export interface UnansweredProbes {
@@ -17,8 +17,10 @@ export interface InboundReading {
   /** SQS's count, with the probes. */
   readonly messages: number;
   readonly readAt: number;
-  /** The broker may have taken probes from the queue until this time. */
-  readonly consumedUntil: number;
+  /** When the latest probe that the broker has handled was sent. */
+  readonly heardUntil: number;
+  /** At most this many later ones have left the queue, and wait for its control function. */
+  readonly maxTaken: number;
 }
 
 interface ProbedLink {
@@ -41,10 +43,15 @@ export function getUnansweredProbes({ answeredAt, unanswered }: ProbedLink): Una
   return { since: answeredAt, counted: 0, countedFrom: [] };
 }
 
-/** Returns how many of the reading's messages are probes, or 0 if some probes have left the queue. */
-export function countWaitingProbes(tally: UnansweredProbes, reading: InboundReading): number {
-  const probes = countAt(tally, reading.readAt);
-  return reading.consumedUntil > tally.since || probes > reading.messages ? 0 : probes;
+/** Returns how many of the reading's messages are certainly probes, and how many more may be. */
+export function countWaitingProbes(
+  tally: UnansweredProbes,
+  { messages, readAt, heardUntil, maxTaken }: InboundReading,
+): { readonly certain: number; readonly possible: number } {
+  const remaining = Math.max(0, countAt(tally, readAt) - maxTaken);
+  const haveSomeLeft = heardUntil > tally.since || remaining > messages;
+  const certain = haveSomeLeft ? 0 : remaining;
+  return { certain, possible: Math.min(countAt(tally, Infinity), messages) - certain };
 }
 
 function countAt({ counted, countedFrom }: UnansweredProbes, now: number): number {

@@ -10,8 +10,11 @@ import { minuteMs } from "../support/durations.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 
 const stacks = synthesisePair({ isAutomatic: false });
+const controlArn = toFunctionArn("spanmq-shop-eu-control", regions.eu);
 
-/** On AWS's timing, the latest probe is never subtracted, because SQS may not count it yet. */
+type Aws = Awaited<ReturnType<typeof startPair>>["aws"];
+
+/** On AWS's timing, the latest probe stays in doubt, because SQS may not count it yet. */
 const latestProbe = 1;
 
 test.for(["lambda-polling", "lambda-invocations"] as const)(
@@ -26,23 +29,41 @@ test.for(["lambda-polling", "lambda-invocations"] as const)(
     const status = await admin.status();
     expect(countWaiting(status)).toMatchObject({ unrouted: 3, inLinks: latestProbe });
     expect(formatStatus(status, admin, {})).toContain(
-      "Messages waiting: 5 (1 in queues, 3 unrouted, 1 in links)",
+      "Messages waiting: 4 to 5 (1 in queues, 3 unrouted, 0 to 1 in links)",
     );
     expect((await admin.listLinks()).items).toEqual(status.links);
   },
 );
 
-test("hides no message behind probes that the peer's queue has refused", async () => {
+test("does not take an idle link's latest probe for a message", async () => {
+  const { aws, admin } = await startPair(stacks);
+  aws.failService(regions.eu, "lambda-polling");
+  await sleep(5 * minuteMs);
+  const status = await admin.status();
+  expect(formatWaiting(countWaiting(status))).toBe("0 to 1");
+  expect(formatStatus(status, admin, {})).toMatch(/^us -> eu .* 0 to 1$/m);
+});
+
+test.for([
+  { cause: "the peer's queue has refused", fail: (aws: Aws) => aws.fail(regions.eu, "error") },
+  {
+    cause: "dispatch had passed to control before it failed too",
+    fail: (aws: Aws) => aws.throttledFunctions.add(controlArn),
+  },
+])("hides no message behind probes that $cause", async ({ fail }) => {
   const { aws, admin } = await startPair(stacks);
   const inbound = getAddresses("eu").inboundQueue(brokerId("us"), "us-eu");
-  aws.fail(regions.eu, "error");
+  fail(aws);
   await sleep(5 * minuteMs);
   aws.failService(regions.eu, "lambda-polling");
   const input = { QueueUrl: getAddresses("eu").queueUrl(inbound), MessageBody: "a" };
   const call = { service: "sqs", region: regions.eu, operation: "SendMessage", input };
   for (let i = 0; i < 8; i++) aws.perform(call);
   await sleep(3 * minuteMs);
-  expect(countWaiting(await admin.status()).inLinks).toBe(8 + latestProbe);
+  const { inLinks, possibleProbes } = countWaiting(await admin.status());
+  expect(inLinks).toBeGreaterThanOrEqual(8);
+  expect(inLinks - possibleProbes).toBeLessThanOrEqual(8);
+  aws.throttledFunctions.clear();
 });
 
 test("hides no message behind probes that dispatch has taken while only control is down", async () => {
@@ -50,7 +71,7 @@ test("hides no message behind probes that dispatch has taken while only control 
   const eu = await open("eu");
   await eu.consume("exports", () => {});
   await sleep(minuteMs);
-  aws.throttledFunctions.add(toFunctionArn("spanmq-shop-eu-control", regions.eu));
+  aws.throttledFunctions.add(controlArn);
   aws.interfere(({ operation, region, input }) =>
     region === regions.eu && operation.startsWith("SendMessage") && /exports$/.test(input.QueueUrl)
       ? new Error("down")

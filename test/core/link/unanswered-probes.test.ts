@@ -14,13 +14,14 @@ function createSilentLink(): Parameters<typeof tallyProbe>[0] {
 }
 
 test.for([
-  { rule: "every probe that SQS has counted", expected: 3 },
-  { rule: "no probe that SQS may not count yet", readAt: 179_000, expected: 1 },
-  { rule: "none once the peer has taken one", consumedUntil: 60_000, expected: 0 },
-  { rule: "none if the queue holds fewer", messages: 2, expected: 0 },
-  { rule: "none after an answer, which 0.13 may have stored", answeredAt: 60_000, expected: 0 },
-])("subtracts $rule", (row) => {
-  const { messages = 5, readAt = 185_000, consumedUntil = 1_000, answeredAt = 1_000 } = row;
+  { rule: "every probe that SQS has counted", certain: 3, possible: 0 },
+  { rule: "no probe that SQS may not count yet", readAt: 179_000, certain: 1, possible: 2 },
+  { rule: "no probe that may be in the control queue", maxTaken: 2, certain: 1, possible: 2 },
+  { rule: "none once the peer has handled one", heardUntil: 60_000, certain: 0, possible: 3 },
+  { rule: "none if the queue holds fewer", messages: 2, certain: 0, possible: 2 },
+  { rule: "none after an answer", answeredAt: 60_000, certain: 0, possible: 0 },
+])("subtracts $rule", ({ certain, possible, answeredAt = 1_000, ...row }) => {
   const tally = getUnansweredProbes({ ...createSilentLink(), answeredAt });
-  expect(countWaitingProbes(tally, { messages, readAt, consumedUntil })).toBe(row.expected);
+  const reading = { messages: 5, readAt: 185_000, heardUntil: 1_000, maxTaken: 0, ...row };
+  expect(countWaitingProbes(tally, reading)).toEqual({ certain, possible });
 });

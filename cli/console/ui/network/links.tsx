@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import { formatLinkState } from "../../../../admin/links/format-state.ts";
+import { formatRange } from "../../../../admin/status/totals.ts";
 import type { LinkStatus } from "../../../../admin/types/status.ts";
 import type { Rates } from "../../../../admin/types/traffic.ts";
 import { ActionButton } from "../shared/action.tsx";
@@ -48,14 +49,19 @@ export function Links({
 }
 
 function Link({ link, rates }: { link: LinkStatus; rates: Rates | undefined }): VNode {
-  const { lagMs, undelivered, inbound } = link;
+  const { lagMs, undelivered, inbound, possibleProbes } = link;
   return (
     <div class="direction">
       <div class="grow">
         <strong title={link.link}>{formatLinkName(link)}</strong>{" "}
         <Badge tone={getStateTone(link.state)}>{formatLinkState(link)}</Badge>
         <small class="line">
-          <Count value={undelivered} tone="warning" /> undelivered · <Count value={inbound} />{" "}
+          <Count value={undelivered} tone="warning" /> undelivered ·{" "}
+          {inbound && possibleProbes ? (
+            formatRange(inbound, possibleProbes)
+          ) : (
+            <Count value={inbound} />
+          )}{" "}
           inbound
           {lagMs !== undefined && ` · lag\u00a0${lagMs.toLocaleString()}\u00a0ms`}
         </small>

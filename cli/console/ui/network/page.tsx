@@ -101,7 +101,7 @@ function Backlogs({ status }: { status: NetworkStatus }): VNode {
         items={backlogs}
         empty={
           elsewhere
-            ? `Messages have not reached their queues yet: ${elsewhere}.`
+            ? `Waiting outside the measured queues: ${elsewhere}.`
             : describeAbsence("The measured queues are empty", listBrokers(unreachable))
         }
         columns={{
