@@ -1,8 +1,10 @@
 import { describeFailure } from "../../core/error-text.ts";
-import { shell, toArguments } from "../../core/shell-command.ts";
+import type { PauseTarget } from "../../core/model/pauses.ts";
+import { shell } from "../../core/shell-command.ts";
+import { otherSubscriptions } from "../../core/standby/job-counts.ts";
 import { createNameMatcher } from "../brokers/names.ts";
 import type { AdminNetwork } from "../brokers/network.ts";
-import { describePause, toSubscriptionOption } from "../pauses/format.ts";
+import { describePause } from "../pauses/format.ts";
 import { listStoredPauses } from "../pauses/list.ts";
 import type { RecoveryResult } from "../types/standby.ts";
 
@@ -16,22 +18,25 @@ export async function describeFilledPauses(
   try {
     const pauses = await listStoredPauses(await network.open(broker));
     return pauses
-      .filter(({ destination, subscription }) =>
-        // A count's destination is a pattern if it sums up many small queues.
-        filled.some(
-          (count) =>
-            count.subscription === subscription &&
-            createNameMatcher(count.destination)(destination),
-        ),
-      )
-      .map((pause) => {
-        const resume = toArguments(["resume"], [pause.destination], toSubscriptionOption(pause));
-        return (
-          `${describePause(pause, broker, Date.now())} ` +
-          shell`Its messages wait there until you run: spanmq ${resume}`
-        );
-      });
+      .filter((pause) => filled.some((count) => isCountOf(count, pause)))
+      .map((pause) => `${describePause(pause, broker, Date.now())} ${adviseResume(pause)}`);
   } catch (error) {
     return [`could not check for paused queues at ${broker}: ${describeFailure(error)}`];
   }
+}
+
+/** A promotion of very many queues or subscriptions sums some up under a pattern. */
+function isCountOf(count: RecoveryResult["destinations"][number], pause: PauseTarget): boolean {
+  return (
+    [pause.subscription, otherSubscriptions].includes(count.subscription) &&
+    createNameMatcher(count.destination)(pause.destination)
+  );
+}
+
+function adviseResume({ destination, subscription }: PauseTarget): string {
+  const command =
+    subscription === undefined
+      ? shell`spanmq resume ${destination}`
+      : shell`spanmq resume ${destination} --subscription ${subscription}`;
+  return `Its messages wait there until you run: ${command}`;
 }

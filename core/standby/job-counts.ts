@@ -34,6 +34,7 @@ export function findCountKey(
 }
 
 const maxListedSubscriptions = 100;
+export const otherSubscriptions = "(others)";
 
 /** Adds to a subscription's count. If there are too many, the later ones share a count. */
 export function addSubscriptionCount(counts: readonly JobCount[], count: JobCount): JobCount[] {
@@ -42,7 +43,7 @@ export function addSubscriptionCount(counts: readonly JobCount[], count: JobCoun
     counts.some(({ subscription }) => subscription === count.subscription);
   const added = isListed
     ? count
-    : { ...count, destination: "topic://>" as DestinationKey, subscription: "(others)" };
+    : { ...count, destination: "topic://>" as DestinationKey, subscription: otherSubscriptions };
   const previous = counts.find(({ subscription }) => subscription === added.subscription);
   if (!previous) return [...counts, added];
   const sum = { ...previous, ...added, hasReceipts: previous.hasReceipts && added.hasReceipts };
