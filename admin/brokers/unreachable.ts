@@ -8,7 +8,8 @@ const throttled = /rate exceeded/i;
 /** Chooses the advice by the error, so that an outage is not blamed on the operator's credentials. */
 export function adviseOnUnreachable({ region, error, slow }: UnreachableBroker): string {
   if (slow) return "Try again, and check whether DynamoDB throttles the broker's tables.";
-  if (notDeployed.test(error)) return "Deploy the broker. Until then, add --offline.";
+  if (notDeployed.test(error))
+    return 'Deploy the broker. Until then, add --offline to "spanmq why".';
   if (tooOld.test(error)) return "Upgrade the broker, or use its own version of SpanMQ.";
   if (notPermitted.test(error)) return "Check your credentials and their permissions.";
   return `Check whether ${region} is down, and whether this machine can reach it.`;

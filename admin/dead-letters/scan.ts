@@ -21,7 +21,7 @@ export async function selectForScan(
   if (force || !limited) return queues;
   throw new SpanMqError(
     `${limited.queue} dead-letters a message after ${limited.receiveLimit} receives, and a search ` +
-      "counts as one for each message. Name another queue, or pass --force to accept that.",
+      'counts as one for each message. Name another queue, or accept that with --force of "spanmq dlq".',
     { code: "BROWSE_UNSAFE" },
   );
 }

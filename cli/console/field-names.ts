@@ -1,14 +1,19 @@
-/** The admin API advises on the command's flags. These are the console's controls for them. */
-const replacements: readonly (readonly [RegExp, string])[] = [
-  [/\b(with|use) --to (\S*[^\s.])/g, '$1 $2 in the field "Send to"'],
-  [/\b(with|without) --to\b/g, '$1 the field "Send to"'],
-  [/\bwith --property\b/g, 'in the field "Message properties"'],
-  [/Ask without --peek, or name that broker with --from/g, "Press Explain, or choose that broker"],
-  [/\bpass --force\b/g, 'run "spanmq dlq" with --force'],
-  [/ Until then, add --offline\./g, ""],
-];
+/** The admin API advises on the commands' flags. These are the console's controls for them. */
+const controls: Readonly<Record<string, string>> = {
+  "--from": 'the field "At broker"',
+  "--peek": 'the button "Explain a waiting message"',
+  "--property": 'the field "Message properties"',
+  "--to": 'the field "Send to"',
+};
 
-/** Rewrites advice for the console. It leaves complete commands as they are. */
+/** A flag in a sentence, and any destination or ARN after it. A complete command never matches. */
+const advisedFlag = /\b(with|without|use) (--[a-z-]+)(?: (\S+:\S*[^\s.]))?/g;
+
+/** Replaces each flag that the advice names with its control. */
 export function nameFields(advice: string): string {
-  return replacements.reduce((text, [flag, field]) => text.replace(flag, field), advice);
+  return advice.replace(advisedFlag, (text, verb: string, flag: string, value?: string) => {
+    const control = controls[flag];
+    if (!control) return text;
+    return value ? `${verb} ${value} in ${control}` : `${verb} ${control}`;
+  });
 }

@@ -268,7 +268,7 @@ async function requireDestination(
   throw new SpanMqError(
     `No ${unreachable.length > 0 ? "reachable " : ""}broker has ${key}, so nothing was moved. ` +
       (names.length > 0 ? `The nearest name is ${closest(key, names)}. ` : "") +
-      'To redrive to a new destination, use "spanmq dlq redrive --to".',
+      'To redrive to a new destination, use the option --to of "spanmq dlq redrive".',
     { code: "DESTINATION_NOT_FOUND" },
   );
 }
