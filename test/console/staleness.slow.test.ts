@@ -52,6 +52,8 @@ test("renews the answer to each kind of question, and greys one that has aged", 
   summary = "It flows.";
   await page.getByRole("button", { name: "Refresh" }).click();
   await card.getByText("Read. It flows.").waitFor();
+  // A return to the tab must not use up a receive of the message.
+  await page.evaluate(`document.dispatchEvent(new Event("visibilitychange"))`);
   await page.clock.fastForward(3_631_000);
   await card.getByText("may no longer be true").waitFor();
   await saveScreenshot(page, "aged-answer");

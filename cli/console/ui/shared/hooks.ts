@@ -48,8 +48,8 @@ export function refreshAll(): void {
 
 /**
  * Repeats an operation while the tab is visible, and keeps the last result if a repeat fails.
- * Never poll an operation that receives messages: that would raise their receive counts.
- * With `on request`, only Refresh, an action or a return to the tab repeats it.
+ * With `on request`, only Refresh or an action repeats it. An operation that receives messages
+ * needs that, because each repeat raises their receive counts.
  */
 export function usePolling<Name extends OperationName>(
   name: Name,
@@ -85,6 +85,10 @@ export function usePolling<Name extends OperationName>(
         timer = window.setTimeout(() => void poll(), isRepeatDue ? 0 : refreshSeconds * 1_000);
     }
 
+    function pollOnReturn(): void {
+      if (repeats !== "on request" || readAt === undefined) void poll();
+    }
+
     /** A request can hang, and a hidden tab makes none. */
     function restartAgeing(): void {
       readAt = Date.now();
@@ -96,8 +100,8 @@ export function usePolling<Name extends OperationName>(
     }
 
     signal.addEventListener("abort", () => clearTimeout(staleTimer));
-    for (const event of [refreshEvent, "visibilitychange"])
-      document.addEventListener(event, () => void poll(), { signal });
+    document.addEventListener(refreshEvent, () => void poll(), { signal });
+    document.addEventListener("visibilitychange", pollOnReturn, { signal });
     // The previous input's data stays until the first answer, so that a table keeps the focus.
     setState(({ data, staleFrom }) => ({ data, staleFrom, isLoading: true }));
     void poll();
