@@ -168,6 +168,8 @@ export function createReceiver(
   }
 
   async function waitForQueue(): Promise<void> {
+    // Such consumers can stay for good, so they must not slow down those whose queue is coming.
+    if (missingRetryMs === unneededQueueRetryMs) return sleep(missingRetryMs, signal);
     const waiting = waitingByClient.get(receiveSqs) ?? { count: 0 };
     waitingByClient.set(receiveSqs, waiting);
     waiting.count += 1;
