@@ -17,25 +17,32 @@ export class BatchReconciler {
   readonly #sharedPorts: ControlPorts;
   readonly #broker: BrokerRecord;
   readonly #now: number;
+  readonly #wildcards: readonly { key: DestinationKey; effects: EventEffects }[];
   readonly #results = new Map<string, Promise<ReconcileResult>>();
 
-  constructor(ports: ControlPorts, broker: BrokerRecord, now: number) {
+  constructor(
+    ports: ControlPorts,
+    broker: BrokerRecord,
+    events: readonly EventEffects[],
+    now: number,
+  ) {
     this.#ports = ports;
     this.#sharedPorts = withSharedCalls(ports);
     this.#broker = broker;
     this.#now = now;
-  }
-
-  /**
-   * Reconciles the events' wildcards together, ahead of their other destinations. They all list the
-   * same rows, and write the demand's root. After a failure, it starts no more of them.
-   */
-  async reconcileWildcards(events: readonly EventEffects[]): Promise<void> {
-    const wildcards = events
+    this.#wildcards = events
       .filter(({ isUrgent, refused }) => !isUrgent && refused === undefined)
       .flatMap((effects) => effects.destinations.map((key) => ({ key, effects })))
       .filter(({ key }) => isPattern(toDestination(key)));
-    if (wildcards.length <= maxWildcardsInOrder) return;
+  }
+
+  /**
+   * At the first event with a wildcard, reconciles all the batch's wildcards together. They list the
+   * same rows, and write the demand's root. After a failure, it starts no more of them.
+   */
+  async reconcileWildcardsWith(event: EventEffects): Promise<void> {
+    const wildcards = this.#wildcards;
+    if (wildcards.length <= maxWildcardsInOrder || wildcards[0]?.effects !== event) return;
     await mapConcurrently(wildcards, wildcardConcurrency, ({ key, effects }) =>
       this.reconcile(key, effects, true),
     );

@@ -16,7 +16,7 @@ function toWildcard(number: number): string {
 }
 
 /** Prepares one batch with the reports of three connections, with ten wildcards each. */
-async function start() {
+async function start(destinationOfFirst?: string) {
   const world = await createControlHarness({});
   const { ports, stateStore } = world;
   await declareDestination(stateStore, queue);
@@ -24,7 +24,7 @@ async function start() {
     [0, 1, 2].map(async (number) => {
       const consumers = Array.from({ length: 10 }, (_, index) => ({
         id: `c${index}`,
-        destination: toWildcard(10 * number + index + 1),
+        destination: (number === 0 && destinationOfFirst) || toWildcard(10 * number + index + 1),
         priority: 0,
       }));
       const state = {
@@ -75,4 +75,13 @@ test("an invocation that runs out of time leaves the other wildcards to the retr
 
   expect(await run()).toEqual(["retry", "retry", "retry"]);
   expect((await stateStore.read("connection", "", "n0"))?.value.unjudged).toHaveLength(9);
+});
+
+test("an earlier event without wildcards does not wait for those of its batch", async () => {
+  const { stateStore, run } = await start(queue);
+  const write = vi.spyOn(stateStore, "write");
+
+  await run();
+
+  expect(write.mock.calls.find(([kind]) => kind === "lease")?.[2]).toBe(queue);
 });
