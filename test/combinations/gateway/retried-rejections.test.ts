@@ -20,13 +20,21 @@ const { stacks } = prepareNetwork({
     us: {
       region: "us-east-1",
       subscriptionGrace: 0,
-      queues: ["jobs", "jobs.fifo", "lossy", "plain"],
+      queues: ["jobs", "jobs.fifo", "lossy", "plain", "once", "endless"],
       topics: ["prices"],
       destinationPolicies: [
         { destination: "queue://jobs", redeliveryPolicy },
         { destination: "topic://prices", redeliveryPolicy },
         { destination: "queue://lossy", redeliveryPolicy, deadLetterStrategy: { discarding: {} } },
         { destination: "queue://plain", redeliveryPolicy: limits },
+        {
+          destination: "queue://once",
+          redeliveryPolicy: { ...redeliveryPolicy, maximumRedeliveries: 0 },
+        },
+        {
+          destination: "queue://endless",
+          redeliveryPolicy: { ...redeliveryPolicy, maximumRedeliveries: -1 },
+        },
       ],
     },
   },
@@ -84,6 +92,18 @@ const ways = {
       client.write("NACK", { id: frame.headers.ack });
     });
   },
+  async "STOMP's NACK in a transaction"({ stompPort }, queue, onDelivery) {
+    const client = await connectStomp(Number(stompPort));
+    await client.subscribe(`/queue/${queue}`, { ack: "client-individual" });
+    client.events.on("frame", (frame) => {
+      if (frame.command !== "MESSAGE") return;
+      onDelivery();
+      const transaction = frame.headers.ack;
+      client.write("BEGIN", { transaction });
+      client.write("NACK", { id: frame.headers.ack, transaction });
+      client.write("COMMIT", { transaction });
+    });
+  },
 } satisfies Record<string, GiveUp>;
 
 test.for([
@@ -91,6 +111,9 @@ test.for([
   ["AMQP's rejected", "jobs", 3, /app:down: no database/],
   ["AMQP's undeliverable-here", "jobs", 3, /the consumer rejected the message/],
   ["STOMP's NACK", "jobs", 3, /the consumer rejected the message/],
+  ["STOMP's NACK in a transaction", "jobs", 3, /the consumer rejected the message/],
+  ["an OpenWire client's limit", "once", 1, /no database/],
+  ["AMQP's undeliverable-here", "once", 1, /the consumer rejected the message/],
   ["STOMP's NACK", "lossy", 3, undefined],
   ["STOMP's NACK", "plain", 1, /the consumer rejected the message/],
 ] as const)("%s on queue %s ends after %i deliveries", async ([way, queue, count, cause]) => {
@@ -105,6 +128,17 @@ test.for([
   expect(gateway.listCauses()).toMatchObject(
     cause ? [{ value: expect.stringMatching(cause) }] : [],
   );
+});
+
+test("a policy without a limit retries after each way of giving up", async () => {
+  const gateway = await start();
+  const times: number[] = [];
+  for (const giveUp of Object.values(ways))
+    await giveUp(gateway, "endless", () => times.push(Date.now()));
+  await gateway.client.send("endless", "poison");
+  await sleep(11.9 * delayMs);
+
+  expect([times.length, gateway.listCauses()]).toEqual([12, []]);
 });
 
 test("Qpid JMS gets each retry with a count that its limit allows", async () => {
