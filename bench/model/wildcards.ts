@@ -13,7 +13,7 @@ const subscribersInTurn = 20;
 /** Control creates this many topics at a time, well within a publisher's timeout. */
 const topicsPerRound = 50;
 
-const toWildcard = (index: number): string => `topic://shops.${index}.>`;
+const toWildcard = (index: number, kind = "topic"): string => `${kind}://shops.${index}.>`;
 const listIndexes = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 
 /** Times subscribers with a wildcard each, through the gateway and with a topic for each. */
@@ -32,10 +32,16 @@ export async function modelWildcards(
       atMost: limits.consumersReadySeconds,
     },
     {
-      what: "each wildcard through the gateway, opened in turn",
+      what: "each topic wildcard through the gateway, opened in turn",
       value:
         (await run((cloud) => openThroughGateway(cloud, 1, subscribersInTurn))) / subscribersInTurn,
       unit: "s",
+    },
+    {
+      what: `${count} queue wildcards through the gateway, opened in turn: until all are open`,
+      value: await run((cloud) => openThroughGateway(cloud, 1, count, "queue")),
+      unit: "s",
+      atMost: limits.subscribersReadySeconds,
     },
     {
       what: `${count} wildcards that each match a topic of their own: until all are ready`,
@@ -46,8 +52,13 @@ export async function modelWildcards(
   ];
 }
 
-/** Returns the seconds until an OpenWire client has opened all its rounds of subscribers. */
-function openThroughGateway(cloud: ModelCloud, perRound: number, rounds: number): Promise<number> {
+/** Returns the seconds until an OpenWire client has opened all its rounds of consumers. */
+function openThroughGateway(
+  cloud: ModelCloud,
+  perRound: number,
+  rounds: number,
+  kind?: string,
+): Promise<number> {
   return cloud.callerRegion.run(configuration.brokers.us.region, async () => {
     await using cleanUp = new AsyncDisposableStack();
     const ports = { port: 0, openwirePort: 0 };
@@ -55,6 +66,11 @@ function openThroughGateway(cloud: ModelCloud, perRound: number, rounds: number)
       ...getClientOptions(cloud, "us"),
       ...ports,
       drainTimeoutMs: 0,
+      onProblem(problem) {
+        // The gateway warns of a standard queue's order.
+        if (!("code" in problem && problem.code === "BEHAVIOUR_DIFFERS"))
+          cloud.problems.push(problem);
+      },
     });
     cleanUp.defer(() => gateway.close());
     const client = await connectOpenWire(Number(gateway.openwirePort));
@@ -62,7 +78,9 @@ function openThroughGateway(cloud: ModelCloud, perRound: number, rounds: number)
     const startedAt = Date.now();
     for (const round of listIndexes(rounds))
       await Promise.all(
-        listIndexes(perRound).map((index) => client.consume(toWildcard(round * perRound + index))),
+        listIndexes(perRound).map((index) =>
+          client.consume(toWildcard(round * perRound + index, kind)),
+        ),
       );
     return (Date.now() - startedAt) / 1_000;
   });

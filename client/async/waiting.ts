@@ -5,18 +5,20 @@ export type Signals = readonly (AbortSignal | undefined)[];
 /**
  * Repeats `check` until its result is truthy, and returns that result. The check enforces its own
  * deadline. If a signal aborts, rejects with its reason before the next check.
+ *
+ * @param intervalMs The pause between checks, or a function of the time since the first.
  */
 export async function waitUntil<T>(
   check: (elapsedMs: number) => Promise<T | false>,
   signals: Signals = [],
-  intervalMs = 500,
+  intervalMs: number | ((elapsedMs: number) => number) = 500,
 ): Promise<T> {
   const startedAt = Date.now();
   for (;;) {
     for (const signal of signals) signal?.throwIfAborted();
     const result = await check(Date.now() - startedAt);
     if (result) return result;
-    await sleep(intervalMs);
+    await sleep(typeof intervalMs === "number" ? intervalMs : intervalMs(Date.now() - startedAt));
   }
 }
 

@@ -30,3 +30,16 @@ export function isPlainQueue(config: BrokerConfig, destination: Destination): bo
     (part) => part.kind === "queue" && !isPattern(part) && listSources(config, part).length === 0,
   );
 }
+
+/**
+ * Whether it is a wildcard whose queues keep a message for a consumer that the broker does not know
+ * yet. With `selectorAware`, a virtual topic's queue does not, and any wildcard may match one.
+ */
+export function isPlainQueueWildcard(config: BrokerConfig, destination: Destination): boolean {
+  const { virtualDestinations = [] } = config;
+  if (virtualDestinations.some((rule) => rule.type === "virtual-topic" && rule.selectorAware))
+    return false;
+  return splitComposite(destination).every(
+    (part) => part.kind === "queue" && isPattern(part) && listSources(config, part).length === 0,
+  );
+}

@@ -58,12 +58,12 @@ export class Selection implements ReaderObserver {
     return this.#options.replies?.hasHeldPrefix ?? false;
   }
 
-  /** Resolves when the broker has the first selector. */
+  /** Resolves when the broker has the first selector, or SQS has if that selects everything. */
   async start(): Promise<void> {
-    const { prefetcher, registry, replies, signal } = this.#options;
+    const { prefetcher, registry, selector, replies, signal } = this.#options;
     await this.#announce();
     registry.checkGrants();
-    await registry.waitUntilProcessed(signal);
+    if (selector !== "") await registry.waitUntilProcessed(signal);
     prefetcher.observe(this);
     this.onReaderAdded();
     if (replies) void this.#watchRoutes(replies);

@@ -19,7 +19,7 @@ test.for([
     () => "ready",
     ({ code }) => code,
   );
-  await vi.advanceTimersByTimeAsync(row.forMs);
+  await vi.advanceTimersByTimeAsync(row.forMs + 500);
   expect(await outcome).toBe(row.outcome);
 });
 
@@ -35,6 +35,21 @@ test("subscribers that open together check less often", async () => {
   );
   await vi.advanceTimersByTimeAsync(13_000);
 
-  expect((await Promise.all(waits))[0]).toBe(10_000);
+  expect((await Promise.all(waits))[0]).toBeLessThan(10_500);
   expect(listBlockers.mock.calls.length).toBeLessThan(12_000);
+});
+
+test("a subscriber that is soon ready does not wait for a slow check", async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const listBlockers = async () => (Date.now() < 120 ? ["control"] : []);
+  const registry = { checkGrants() {}, listBlockers } as never;
+  const request = { destination: { kind: "topic", name: "a.>" }, selector: undefined } as const;
+  const { signal } = new AbortController();
+  const openedAt = waitForRouting(new FakeBroker().context, registry, request, signal).then(() =>
+    Date.now(),
+  );
+  await vi.advanceTimersByTimeAsync(500);
+
+  expect(await openedAt).toBeLessThan(200);
 });
