@@ -48,7 +48,7 @@ export const sdkVersionsOnly: Plugin = {
  * DynamoDB's client builds an LRU cache for endpoint discovery, which none of its commands uses.
  * A map has the same methods, and saves the cache's 7 KB of libraries.
  */
-const plainEndpointCache: Plugin = {
+export const plainEndpointCache: Plugin = {
   name: "plain-endpoint-cache",
   setup({ onResolve, onLoad }) {
     const namespace = "endpoint-cache";

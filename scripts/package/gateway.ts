@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { build } from "esbuild";
 import { bundling, requireBanner } from "../../infra/constructs/bundling.ts";
 import { packageFile } from "../../infra/package-files.ts";
-import { sdkVersionsOnly } from "../bundles.ts";
+import { plainEndpointCache, sdkVersionsOnly } from "../bundles.ts";
 import { writeNotices } from "./notices.ts";
 
 /** A regression limit for the minified size. The decoder of the users file takes 200 KB of it. */
@@ -26,7 +26,7 @@ export async function buildProgram(entry: string, outfile: string): Promise<numb
     minify: bundling.minify,
     keepNames: bundling.keepNames,
     banner: { js: requireBanner },
-    plugins: [sdkVersionsOnly],
+    plugins: [sdkVersionsOnly, plainEndpointCache],
     metafile: true,
     logLevel: "warning",
   });
