@@ -53,20 +53,24 @@ export function explainBridges(
 
 function explainBridge({ name, broker, status, error }: BridgeInfo): FlowCause | undefined {
   const subject = `Bridge ${name} at ${broker}`;
-  const run = (verb: string): readonly string[] => toArguments(["bridge", verb], [name]);
+  const commands = {
+    status: toArguments(["bridge", "status"], [name]),
+    resume: toArguments(["bridge", "resume"], [name]),
+    start: toArguments(["bridge", "start"], [name]),
+  };
   if (!status) {
     const message = `${subject} did not report its state: ${error}`;
-    return createBlocker("consumer-unknown", broker, message, "Try again.", run("status"));
+    return createBlocker("consumer-unknown", broker, message, "Try again.", commands.status);
   }
   const { state, lastError } = status;
   if (state === "running") return undefined;
   const message = `${subject} ${state === "failed" ? "has" : "is"} ${state}${lastError ? `: ${lastError}` : "."}`;
   if (state === "paused")
-    return createBlocker("paused", broker, message, "Resume the bridge.", run("resume"));
+    return createBlocker("paused", broker, message, "Resume the bridge.", commands.resume);
   if (state === "retrying") {
     const fix = "Correct the error. The bridge keeps the messages, and then delivers them.";
-    return createBlocker("bridge-failing", broker, message, fix, run("status"));
+    return createBlocker("bridge-failing", broker, message, fix, commands.status);
   }
   const fix = lastError ? "Correct the error, and start the bridge." : "Start the bridge.";
-  return createBlocker("bridge-stopped", broker, message, fix, run("start"));
+  return createBlocker("bridge-stopped", broker, message, fix, commands.start);
 }
