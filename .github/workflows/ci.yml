@@ -94,6 +94,7 @@ jobs:
           - activemq-suite
           - unattended
           - drill
+          - answers
           - pollers
     steps:
       - uses: actions/checkout@v6
