@@ -68,7 +68,8 @@ async function runOnGateway(setup: Setup, row: Row, fill?: FillQueue): Promise<G
   const ingress = row.queue.endsWith(".fifo") ? broker.ingressFifo : broker.ingress;
   const queue = broker.queue(row.queue);
   // The last polls of a disabled event source still route a few messages.
-  const queues = [ingress, queue];
+  const target = row.action === "commitBatch" ? broker.queue(`${row.queue}.out`) : queue;
+  const queues = [...new Set([ingress, queue, target])];
   if (isSendRow(row)) await purge(queues);
   // An atomic commit would take a copy with the same id for a duplicate.
   if (needsBacklog(row)) await fill?.(queue, messages, row.action === "commitBatch");
