@@ -31,6 +31,9 @@ export interface FlowControl extends Capacity {
   onDeleteFinished(message: SpanMqMessage, isDeleted: boolean): void;
 }
 
+/** When each message of a consumer with flow control entered its SQS queue. */
+export const enqueueTimes = new WeakMap<Message, number>();
+
 export interface FlowControlled {
   readonly [flowControlOption]?: FlowControl;
 }

@@ -1,8 +1,17 @@
-import { type Commit, type CommitOutbox, sleep } from "../../../client/internal.ts";
+import type { SpanMqMessage } from "../../../client/index.ts";
+import {
+  type Commit,
+  type CommitOutbox,
+  enqueueTimes,
+  getDecodedMessage,
+  sleep,
+} from "../../../client/internal.ts";
 
 /** The row that shows whether a gateway can use its table. It is no commit's key or marker. */
 export const probeKey = "gateway|start";
 const probeIntervalMs = 1_000;
+/** A message that entered its SQS queue this long after its send may come from another queue. */
+const movedAfterMs = 5_000;
 
 /**
  * Reads the markers of inputs. After a failed read, every read fails at once until a probe in the
@@ -17,13 +26,13 @@ export class MarkerReader {
     this.#outbox = outbox;
   }
 
-  /** Only a redelivery pays for the second read, of a large commit's early marker. */
-  async read(key: string, isRedelivered: boolean): Promise<Commit | undefined> {
+  /** Only a possible repeat pays for the second read, of a large commit's early marker. */
+  async read(key: string, received: SpanMqMessage): Promise<Commit | undefined> {
     if (this.#outage) throw this.#outage;
     try {
       const { store } = this.#outbox;
       const marker = await store.read(key);
-      return marker || !isRedelivered ? marker : await store.resolveEarlyMarker?.(key);
+      return marker || !mayBeRepeat(received) ? marker : await store.resolveEarlyMarker?.(key);
     } catch (error) {
       if (!this.#outage) void this.#waitForTable(error as Error);
       throw error;
@@ -48,4 +57,13 @@ export class MarkerReader {
       );
     }
   }
+}
+
+/**
+ * Whether a commit may have consumed the message. SQS counts its receives from the start once the
+ * broker has moved it, for example from the queue of a selector whose gateway has died.
+ */
+function mayBeRepeat(received: SpanMqMessage): boolean {
+  const enqueuedAt = enqueueTimes.get(getDecodedMessage(received)) ?? 0;
+  return received.redelivered || enqueuedAt - received.timestamp >= movedAfterMs;
 }

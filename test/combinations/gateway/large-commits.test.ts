@@ -1,6 +1,7 @@
 // Commits that exceed one DynamoDB transaction. The queue "jobs" has no redelivery limit.
 
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { runCli } from "../../../cli/program.ts";
 import { sweepOutbox } from "../../../client/index.ts";
 import { createGateway } from "../../../gateway/index.ts";
 import { dayMs } from "../../support/durations.ts";
@@ -18,7 +19,7 @@ const numbered = (length: number) => Array.from({ length }, (_, index) => `${ind
 const serverError = awsError("InternalError", "server");
 
 /** Gateways have only the grants of `spanmq policy --commits`. */
-async function start(inputCount: number) {
+async function start(inputCount: number, isFilled = true) {
   const { aws, grant, calls } = await startEnforcedAccount(network);
   const { queue, queueUrl } = getAddresses("us");
   const sqs = (operation: string, name: string, input: object) =>
@@ -29,7 +30,7 @@ async function start(inputCount: number) {
       input: { QueueUrl: queueUrl(queue(name)), ...input },
     });
   const inputs = numbered(inputCount);
-  for (const MessageBody of inputs) sqs("SendMessage", "jobs", { MessageBody });
+  if (isFilled) for (const MessageBody of inputs) sqs("SendMessage", "jobs", { MessageBody });
 
   async function startGateway(name: string) {
     const role = grant(name, { send: [">"], consume: [">"], commits: true });
@@ -42,9 +43,11 @@ async function start(inputCount: number) {
     const connect = () => connectOpenWire(Number(gateway.openwirePort));
 
     /** Takes what the queue has, on a new connection. */
-    async function receive(waitMs = 10_000) {
+    async function receive(waitMs = 10_000, selector?: string) {
       const client = await connect();
-      const consumer = await client.consume("jobs", { prefetchSize: 10_000 });
+      const consumer = await client.consume("jobs", { prefetchSize: 10_000, selector });
+      // Only the broker fills a selector's own queue.
+      if (selector) await Promise.all(inputs.map((text) => client.send("jobs", text)));
       await sleep(waitMs);
       const batch = [...consumer.received];
       async function commit(bodies: readonly string[], taken = batch) {
@@ -79,8 +82,8 @@ async function start(inputCount: number) {
     }
 
     /** Reports the inputs that return, and expects that every input was reported once. */
-    async function finishJob() {
-      const job = await receive(120_000);
+    async function finishJob(waitMs = 120_000) {
+      const job = await receive(waitMs);
       if (job.batch.length > 0) await job.report(1);
       const reported = (await drainOutputs()).flatMap((body) => body.trimEnd().split(","));
       expect(reported.sort()).toEqual(inputs.toSorted());
@@ -219,6 +222,48 @@ describe.for(Object.entries(steps))(
   },
 );
 
+describe("the inputs of a commit do not return when the broker moves them from a selector's queue", () => {
+  const selector = "JMSPriority >= 0";
+
+  test("after their gateway has died", async () => {
+    const { aws, startGateway } = await start(250, false);
+    const [victim, survivor] = [await startGateway("a"), await startGateway("b")];
+    const { batch, report } = await victim.receive(10_000, selector);
+    expect(batch).toHaveLength(250);
+    let isDead = false;
+    aws.interfere((call) => {
+      if (call.caller !== victim.token) return undefined;
+      isDead ||= isDelete(call);
+      return isDead ? "hangs" : undefined;
+    });
+    report(1).catch(() => {});
+    expect(await survivor.finishJob(900_000)).toBe(0);
+    expect(survivor.gateway.counters.repeatedInputCount).toBe(250);
+  });
+
+  test("after their deletes have failed, and their consumer has closed", async () => {
+    const { aws, startGateway } = await start(250, false);
+    const [first, second] = [await startGateway("a"), await startGateway("b")];
+    const { client, batch, report } = await first.receive(3_000, selector);
+    expect(batch).toHaveLength(250);
+    aws.interfere((call) =>
+      call.caller === first.token && isDelete(call) ? serverError : undefined,
+    );
+    await report(1);
+    await client.close();
+    await first.gateway.close();
+    expect(await second.finishJob()).toBe(0);
+    expect(second.gateway.counters.repeatedInputCount).toBe(250);
+  });
+});
+
+test("a first delivery costs one read", async () => {
+  const { calls, startGateway } = await start(3);
+  await (await startGateway("a")).receive();
+  const keys = calls.map(({ input }) => input.Key?.claim?.S).filter((key) => /^tx/.test(key));
+  expect(keys).toHaveLength(3);
+});
+
 test("a commit that is throttled for minutes repeats no write, and keeps its inputs hidden", async () => {
   const { aws, startGateway } = await start(250);
   const [slow, other] = [await startGateway("a"), await startGateway("b")];
@@ -328,7 +373,7 @@ describe("a pending commit", () => {
     const connection = await sweeper.connect();
     onTestFinished(() => connection.close());
     const sweep = () => sweepOutbox({ table, connection, minAgeMs: 0 });
-    return { ...world, sweep, problems: sweeper.problems };
+    return { ...world, sweep, problems: sweeper.problems, env: sweeper.at().env };
   }
 
   test("keeps the names of its rows, and a sweep sends and empties them", async () => {
@@ -369,6 +414,30 @@ describe("a pending commit", () => {
     dynamo("DeleteItem", { Key: { claim: { S: `${key}|3` } } });
     expect(await sweep()).toEqual({ sent: 0, unsent: 1 });
     expect(problems.at(-1)?.message).toContain(`send them again, and delete the row "${key}"`);
+  });
+
+  test("is listed with a warning if it has lost a row, and is not sent", async () => {
+    const { dynamo, listRows, env } = await leavePending();
+    const key = listRows()[0]?.claim.S;
+    for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+    const stdout = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+    const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    async function run(command: string) {
+      stdout.mockClear();
+      stderr.mockClear();
+      const broker = ["--network", "shop", "--broker", "us", "--region", region];
+      const code = await runCli(["outbox", command, "--json", "--table", table, ...broker]);
+      const { items } = JSON.parse(stdout.mock.calls.join(""));
+      return { code, items, warnings: stderr.mock.calls.join("") };
+    }
+    expect(await run("list")).toMatchObject({
+      items: [{ key, destinations: Array(5).fill("queue://out") }],
+      warnings: "",
+    });
+    dynamo("DeleteItem", { Key: { claim: { S: `${key}|3` } } });
+    const warnings = expect.stringMatching(/^warning: .* has lost the pending outputs/);
+    expect(await run("list")).toMatchObject({ items: [{ key, destinations: [] }], warnings });
+    expect(await run("send")).toEqual({ code: 1, items: [], warnings });
   });
 
   test("is still reported after its early rows have expired", async () => {
