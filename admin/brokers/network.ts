@@ -43,6 +43,8 @@ export interface AdminNetwork {
   open(broker: string): Promise<AdminBroker>;
   /** Reaches the broker's queues without its table. */
   openQueues(broker: string): Promise<QueueAccess>;
+  /** Formats a command that a warning suggests, with the caller's connection options. */
+  formatCommand?(args: readonly string[]): string;
 }
 
 /** A broker that has responded once gets this many times `timeoutMs` for the rest of a listing. */

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { getQueueEndpoint } from "../../aws/addresses.ts";
 import { invalidArgument, SpanMqError, waitUntil } from "../../client/internal.ts";
+import { findStandby } from "../../core/config/standby.ts";
 import { awsDepthLagMs } from "../../core/config/timing.ts";
 import { type DestinationKey, toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
@@ -10,7 +11,7 @@ import type { BrokerId } from "../../core/ids.ts";
 import { joinSelectors } from "../../core/selector/join.ts";
 import type { ReplayJobRequest } from "../../core/standby/job-request.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
-import type { AdminNetwork } from "../brokers/network.ts";
+import { type AdminNetwork, openAnyBroker } from "../brokers/network.ts";
 import { countMessages } from "../brokers/queues.ts";
 import type { RecoveryResult, ReplayRequest } from "../types/standby.ts";
 import { formatUtc } from "./format.ts";
@@ -31,8 +32,6 @@ interface Adoption {
 
 /** Covers dispatch's cached configuration, its running invocations and the publishers' clocks. */
 const awsOverlapMs = 120_000;
-
-export const partAdvice = "to replay only one broker's events, name it in --from (from in the API)";
 
 /**
  * Sends a network subscription the events in the journals. By default, it continues until every
@@ -148,10 +147,14 @@ async function openBrokers(
   const brokers = new Map<BrokerId, AdminBroker>();
   async function open(name: BrokerId): Promise<void> {
     const kept = journals.find(({ standby }) => standby === name);
-    const broker = await network.open(name).catch((cause: unknown) => {
+    const broker = await network.open(name).catch(async (cause: unknown) => {
       if (name === from) return undefined;
       const role = kept ? `, which keeps the events of ${kept.primary}` : "";
-      const text = `cannot read broker ${name}${role} (${describeFailure(cause)}): ${partAdvice}`;
+      const { config } = await openAnyBroker(network);
+      const part = findStandby(config, name, subscription.topic)
+        ? `, or replay only its own events with --from ${name} and --until (from and until in the API)`
+        : "";
+      const text = `cannot read broker ${name}${role} (${describeFailure(cause)}): wait until it answers${part}`;
       throw new SpanMqError(text, { code: "BROKER_UNAVAILABLE", cause });
     });
     if (!broker) return;

@@ -4,7 +4,7 @@ import { shell } from "../../core/shell-command.ts";
 import { otherSubscriptions } from "../../core/standby/job-counts.ts";
 import { createNameMatcher } from "../brokers/names.ts";
 import type { AdminNetwork } from "../brokers/network.ts";
-import { describePause } from "../pauses/format.ts";
+import { describePause, toSubscriptionOption } from "../pauses/format.ts";
 import { listStoredPauses } from "../pauses/list.ts";
 import type { RecoveryResult } from "../types/standby.ts";
 
@@ -19,7 +19,10 @@ export async function describeFilledPauses(
     const pauses = await listStoredPauses(await network.open(broker));
     return pauses
       .filter((pause) => filled.some((count) => isCountOf(count, pause)))
-      .map((pause) => `${describePause(pause, broker, Date.now())} ${adviseResume(pause)}`);
+      .map(
+        (pause) =>
+          `${describePause(pause, broker, Date.now())} ${adviseResume(network, pause, broker)}`,
+      );
   } catch (error) {
     return [`could not check for paused queues at ${broker}: ${describeFailure(error)}`];
   }
@@ -33,10 +36,8 @@ function isCountOf(count: RecoveryResult["destinations"][number], pause: PauseTa
   );
 }
 
-function adviseResume({ destination, subscription }: PauseTarget): string {
-  const command =
-    subscription === undefined
-      ? shell`spanmq resume ${destination}`
-      : shell`spanmq resume ${destination} --subscription ${subscription}`;
+function adviseResume(network: AdminNetwork, pause: PauseTarget, broker: string): string {
+  const args = ["resume", pause.destination, ...toSubscriptionOption(pause), "--broker", broker];
+  const command = network.formatCommand?.(args) ?? shell`spanmq ${args}`;
   return `Its messages wait there until you run: ${command}`;
 }

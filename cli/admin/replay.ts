@@ -97,6 +97,6 @@ async function runReplay(
     );
   }
   const result = await runRecovery(flags, (options) => admin.replay({ ...request, ...options }));
-  const summary = `Sent ${pluralize(result.sent, "message")} of ${result.from} to ${target} at ${result.broker}.`;
+  const summary = `Sent ${pluralize(result.sent, "message")} of ${result.from} to ${target}.`;
   printResult(result, summary, flags);
 }

@@ -9,6 +9,7 @@ import { toSecretArn } from "./secrets.ts";
 
 const pollActions = ["sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:GetQueueAttributes"];
 const brokerTable = /:table\/spanmq-.*-(brain|audit)$/;
+const replyInbox = /-s-[\da-f]+-inbox(-\d+)?$/;
 const firstNodeWithoutCallbacks = 24;
 /** With these variables, Lambda loads a monitoring tool's handler, which calls the app's. */
 const wrapperVariable = /^AWS_LAMBDA_EXEC_WRAPPER$|_LAMBDA_HANDLER$/;
@@ -132,5 +133,6 @@ function suggestGrant({ action, resource }: Access, isOwn: boolean): string {
   if (!isOwn) return `Grant the function ${action} in the CDK app`;
   if (action.startsWith("dynamodb:") && !brokerTable.test(resource))
     return "Grant it on the table. For an AuditTable, call grantClaims or grantTransactions";
+  if (replyInbox.test(resource)) return "Call the destination's grantRequest with this function";
   return "Call the destination's addProducer or addConsumer with this function";
 }

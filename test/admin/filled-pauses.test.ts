@@ -7,7 +7,7 @@ import type { DestinationKey } from "../../core/destination/destination.ts";
 import { createMemoryStateStore } from "../support/memory/state-store.ts";
 
 const paused = { destination: "topic://prices" as DestinationKey, subscription: "shop:prices" };
-const command = /run: spanmq resume topic:\/\/prices --subscription shop:prices$/;
+const command = /run: spanmq resume topic:\/\/prices --subscription shop:prices --broker eu$/;
 
 test.for([
   { filled: "it", ...paused, isNamed: true },

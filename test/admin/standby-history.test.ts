@@ -33,9 +33,10 @@ interface Scene {
   readonly euInput?: object;
   readonly euRecord?: object;
   readonly request?: object;
+  readonly isEuDown?: true;
 }
 
-function setUp({ input, euInput, euRecord, request }: Scene) {
+function setUp({ input, euInput, euRecord, request, isEuDown }: Scene) {
   const jobs: JobRequest[] = [];
   function createBroker(name: string, changes: object, record: object): AdminBroker {
     const broker = createFakeBroker({ ...file, ...changes }, name, async (call: SqsInput) => {
@@ -64,7 +65,10 @@ function setUp({ input, euInput, euRecord, request }: Scene) {
     ),
   ];
   const base = { destination: "topic://events", subscription: { subscriptionName: "mail" }, since };
-  const admin = createAdmin(toNetwork(brokers));
+  const network = toNetwork(brokers);
+  const open = (name: string) =>
+    isEuDown && name === "eu" ? Promise.reject(new Error("down")) : network.open(name);
+  const admin = createAdmin({ ...network, open });
   const replay = () => admin.replay({ ...base, ...request });
   return { admin, jobs, replay, eu: brokers[1] as AdminBroker };
 }
@@ -97,7 +101,7 @@ test.for([
 
 test.for([
   ["--dry-run", /topic:..events at eu +2.*Found 4 messages of us, eu/s],
-  ["--yes", /Sent 4 messages of us, eu to subscription mail/],
+  ["--yes", /Sent 4 messages of us, eu to subscription mail\./],
   ["--yes --json", new RegExp(`"sent":4.*"until":${liveAt}`, "s")],
 ] as const)(
   "the command with %s reports both brokers, and the overlap",
@@ -128,6 +132,7 @@ const fifo = {
   destination: "topic://events.fifo",
   subscription: { subscriptionName: "billing.fifo" },
 };
+const misspelt = { subscription: { subscriptionName: "mial" } };
 const changed = { subscriptions: { ...file.subscriptions, mail: { topic: "events" } } };
 
 test.for<[string, Scene]>([
@@ -138,8 +143,18 @@ test.for<[string, Scene]>([
   ["is FIFO, and its history would arrive among its live events", { request: fifo }],
   ["mail is on topic://events, not topic://other", { request: { destination: "topic://other" } }],
   ["has had every event since", { request: { since: liveAt } }],
+  ["the topic's network subscriptions (mail)", { request: misspelt }],
+  ["the topic's network subscriptions (mail)", { request: { ...misspelt, from: "us" } }],
+  ["its own events with --from eu and --until", { isEuDown: true }],
+  ["its own events with --from eu and --until", { isEuDown: true, request: { from: "us" } }],
 ])("refuses, and sends nothing: %s", async ([text, scene]) => {
   const { jobs, replay } = setUp(scene);
   await expect(replay()).rejects.toThrow(text);
   expect(jobs).toEqual([]);
+});
+
+test("replays the events of a broker that is down, with the advised options", async () => {
+  const { jobs, replay } = setUp({ isEuDown: true, request: { from: "eu", until: liveAt } });
+  await replay();
+  expect(jobs).toMatchObject([{ from: "eu" }]);
 });

@@ -42,13 +42,14 @@ test("names the paused queues that a promotion fills, and no other", async () =>
   const { aws, run } = await startWorld();
   for (const queue of ["orders", "idle"]) await run("pause", queue, "--reason", "upgrade");
   const warning =
-    /warning: queue:\/\/orders has been paused at eu .*upgrade.*: spanmq resume queue:\/\/orders\n/;
+    /warning: queue:\/\/orders has been paused at eu .*upgrade.*: spanmq resume queue:\/\/orders --broker eu --config \S+\n/;
   expect((await run(...promote, "--planned", "--dry-run")).stderr).toMatch(warning);
   aws.fail(regions.us, "error");
   const { stdout, stderr } = await run(...promote, "--all", "--yes");
   expect(stdout).toContain("Recovered 1 message");
   expect(stderr).toMatch(warning);
   expect(stderr).not.toContain("idle has been paused");
+  expect(await run("resume", "queue://orders", "--broker", "eu")).toMatchObject({ code: 0 });
 });
 
 test("says that --end has ended a promotion only if one was in effect", async () => {

@@ -312,6 +312,16 @@ test("checks the keys of a broker's state table, and advises addProducer", () =>
   expect(read("other")).toEqual([expect.stringContaining("addProducer")]);
 });
 
+test.for([
+  ["s-5e2c3de987244043-inbox", "grantRequest"],
+  ["s-5e2c3de987244043-inbox-1", "grantRequest"],
+  ["q-mail-inbox", "addConsumer"],
+] as const)("a denied poll of %s advises %s", ([name, advice]) => {
+  const input = { QueueUrl: `http://127.0.0.1/0/spanmq-shop-us-${name}` };
+  const warnings = listWarnings([role()], "sqs", { target: "ReceiveMessage", isOwn: true, input });
+  expect(warnings).toEqual([expect.stringContaining(advice)]);
+});
+
 test("one notice names the functions whose roles are not checked", () => {
   const lines: string[] = [];
   const labels = ["known", "imported", "outside"];
