@@ -49,8 +49,8 @@ import { isCatchingUp, readInputQueues } from "../status/catching-up.ts";
 import { readLastingFaults } from "../status/faults.ts";
 import { readHoldFacts } from "../status/holds.ts";
 import { readIdleBridges } from "./bridges.ts";
+import { checkSilence, checkTopicServices } from "./early-outages.ts";
 import { readEntryFacts } from "./entry.ts";
-import { checkSns } from "./sns.ts";
 import { explainStalls } from "./stalls.ts";
 
 /** Reads the same state from which the broker's control function computes its routes. */
@@ -75,7 +75,7 @@ async function readState(
   const { stateStore, record, config } = broker;
   const now = Date.now();
   const listing = readSources(broker, timeoutMs);
-  const snsOutage = checkSns(broker, destination, timeoutMs);
+  const serviceOutages = checkTopicServices(broker, destination, timeoutMs);
   const connections = await readConnections(broker);
   const [snapshot, virtual, destinations, registered, storedLinks] = await Promise.all([
     readSnapshot(stateStore, sha256, record, toDestinationKey(destination), now),
@@ -140,6 +140,8 @@ async function readState(
     ? (await drainRows(stateStore).read(snapshot.key))?.value.lastScan
     : undefined;
   const hasLeftMessages = scan?.left && scan.viewRevision === snapshot.view?.revision;
+  const inputs = await readInputQueues(broker);
+  const probeTimes = storedLinks.map(({ value }) => value.probedAt);
   return {
     config,
     consumers,
@@ -159,7 +161,8 @@ async function readState(
       isComplete,
       nextDueAt: records[0].deliveryTime,
     },
-    isCatchingUp: await isCatchingUp(broker, await readInputQueues(broker), [], now),
+    isCatchingUp: await isCatchingUp(broker, inputs, [], now),
+    silence: await checkSilence(broker, inputs, probeTimes, now),
     handlerErrors,
     consumerCauses: health.causes,
     holdFacts: await readHoldFacts(broker),
@@ -167,7 +170,7 @@ async function readState(
     stoppedConsumers: describeStopped(registered, snapshot.key),
     pauses: await explainPauses(broker, snapshot.key, connections, consumerCount),
     idleBridges: await readIdleBridges(broker, destination, registered, timeoutMs),
-    snsOutage: await snsOutage,
+    serviceOutages: await serviceOutages,
     subscriberError,
     feedError: findError((target) => target.to === "feed"),
     entry: await readEntryFacts(broker, destination, faults),

@@ -65,7 +65,7 @@ export function explainRoutes(question: RouteQuestion): FlowRoute[] {
     const stops = [
       ...explainDownBrokers(question, route),
       ...explainUnreachableLambda(question, route),
-      ...route.path.flatMap((at) => question.brokers.get(brokerId(at))?.snsOutage ?? []),
+      ...route.path.flatMap((at) => question.brokers.get(brokerId(at))?.serviceOutages ?? []),
       ...pauses,
       ...explainBridges(question, brokerId(route.to)),
       ...explainHoldsAt(question, brokerId(route.to)),
@@ -110,15 +110,15 @@ function explainDownBrokers(
   const skipsRouting =
     (message.destination.kind === "topic" && to === from) ||
     (view !== undefined && getDirectTarget(from, view) === to);
-  return path
-    .filter((at) => brokers.get(brokerId(at))?.isDown)
-    .map((at) => {
-      const effect = skipsRouting
-        ? "These messages may need no routing, so they may still reach a consumer that runs."
-        : "The messages wait until it returns, or until a standby takes over.";
-      const code = skipsRouting ? "consumer-unknown" : "broker-down";
-      return createBlocker(code, at, `${describeDown(at)} ${effect}`, downAdvice, ["status"]);
-    });
+  return path.flatMap((at) => {
+    const { isDown, silence } = brokers.get(brokerId(at)) ?? {};
+    if (!isDown) return silence && !skipsRouting ? silence : [];
+    const effect = skipsRouting
+      ? "These messages may need no routing, so they may still reach a consumer that runs."
+      : "The messages wait until it returns, or until a standby takes over.";
+    const code = skipsRouting ? "consumer-unknown" : "broker-down";
+    return createBlocker(code, at, `${describeDown(at)} ${effect}`, downAdvice, ["status"]);
+  });
 }
 
 /** A broker routes in Lambda, and counts as down only after two minutes without it. */

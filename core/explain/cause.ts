@@ -53,7 +53,7 @@ export type FlowCauseCode =
    * progress.
    */
   | "consumer-unknown"
-  /** Lambda does not answer, so the broker may not be routing. */
+  /** Lambda does not answer or the broker has missed a tick, so it may not be routing. */
   | "lambda-unreachable"
   /** SNS does not answer, so the broker may not be publishing. */
   | "sns-unreachable"

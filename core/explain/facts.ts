@@ -66,8 +66,10 @@ export interface BrokerFacts {
   readonly entry?:
     | { readonly queue: string; readonly unrouted: number; readonly fault: FaultText | undefined }
     | undefined;
-  /** Set if the destination is a topic, and SNS does not answer. */
-  readonly snsOutage?: FlowCause | undefined;
+  /** For a topic, the services that do not answer. */
+  readonly serviceOutages?: readonly FlowCause[];
+  /** Set if the broker has unrouted messages, and has missed a tick. */
+  readonly silence?: FlowCause | undefined;
   /** Why a client has no SNS subscription to the topic. */
   readonly subscriberError?: string | undefined;
   /** Why the broker's feed has no SNS subscription to the topic. */

@@ -3,10 +3,11 @@ import { describe, expect, test } from "vitest";
 import type { FlowExplanation } from "../../../admin/index.ts";
 import { getVerdict } from "../../../admin/why/verdict.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { seed } from "../../support/seed.ts";
 import { startIncident } from "./incident.ts";
 import { checkAnswers } from "./rules.ts";
-import { generateScenario, type Scenario } from "./scenario.ts";
+import { earliestAgeMs, generateScenario, type Scenario } from "./scenario.ts";
 
 const plain: Scenario = {
   seed: 1,
@@ -23,6 +24,15 @@ const listCodes = (answer?: FlowExplanation) =>
 
 test.for([0, 1, 2, 3, 4, 5])("the answers are true in random state %d", async (index) => {
   await checkAnswers(generateScenario(seed + index));
+});
+
+test("a busy network flows at every point between two ticks", async () => {
+  const { admin, send } = await startIncident({ ...plain, consumers: ["eu"] });
+  for (let elapsedMs = 0; elapsedMs < 3 * minuteMs; elapsedMs += 7_000) {
+    await send();
+    expect(listCodes(await admin.why({ destination: "docs", from: "us" }))).toEqual([]);
+    await sleep(7_000);
+  }
 });
 
 describe("a promotion", () => {
@@ -43,6 +53,19 @@ describe("a promotion", () => {
       expect(after?.flows).toBe(true);
     },
   );
+
+  test.for(["returned", "planned"] as const)(
+    "that is %s strands the demoted broker's function",
+    async (promotion) => {
+      const answers = await follow({ functions: ["us"], promotion });
+      expect(answers.map(listCodes)).toEqual([["consumer-demoted"], []]);
+    },
+  );
+
+  test("flows to the promoted broker's function, beside the demoted one's", async () => {
+    const answers = await follow({ functions: ["us", "eu"], promotion: "returned" });
+    expect(answers.map(listCodes)).toEqual([[]]);
+  });
 
   test("can end with a message at the standby, behind a stopped link", async () => {
     const answers = await follow({
@@ -109,6 +132,21 @@ describe("an outage", () => {
     const failure = { at: "eu", service: "sns", mode: "error" } as const;
     const [answer] = await follow({ destination: "topic://news", consumers: ["eu"], failure });
     expect(listCodes(answer)).toContain("sns-unreachable");
+  });
+
+  test.for([
+    ["lambda-polling", "us", "queue://docs", "lambda-unreachable"],
+    ["lambda-invocations", "eu", "topic://news", "lambda-unreachable"],
+    ["sqs", "eu", "topic://news", "broker-unreachable"],
+  ] as const)("of %s shows before %s counts as down", async ([service, at, destination, code]) => {
+    const failure = { at, service, mode: "error" } as const;
+    const [answer] = await follow({
+      destination,
+      consumers: ["eu"],
+      failure,
+      ageMs: earliestAgeMs,
+    });
+    expect(listCodes(answer)).toEqual([code]);
   });
 
   test("of Lambda has a subscription's event counted in the feed", async () => {

@@ -3,6 +3,7 @@
 import { onTestFinished } from "vitest";
 import type { AdminClient } from "../../../admin/index.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { aFunction, aHandlerModule, toModules } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { seedRandomness } from "../../support/virtual-aws/seeded-randomness.ts";
 import { startVirtualNetwork } from "../../support/virtual-aws/virtual-network.ts";
@@ -26,25 +27,30 @@ const body = "the missing message";
 const pair = { from: "us", to: "eu" };
 /** These hold a standby's copies, which are not the message. */
 const copyQueues = /journal|pending.copies/;
-const prepared: Partial<Record<Scenario["network"], ReturnType<typeof prepareNetwork>>> = {};
+const prepared: Record<string, ReturnType<typeof prepareNetwork>> = {};
 
 export async function startIncident(scenario: Scenario) {
   const { network, destination, promotion, isPaused, stoppedLink, failure } = scenario;
-  prepared[network] ??= prepareNetwork(networks[network], [], countLagMs / 1_000);
-  const { stacks } = prepared[network];
+  const source = getSource(scenario);
+  const functions = (scenario.functions ?? []).map((at) => aFunction(at, `worker-${at}`, source));
+  const key = JSON.stringify([network, functions]);
+  prepared[key] ??= prepareNetwork(networks[network], functions, countLagMs / 1_000);
+  const { stacks } = prepared[key];
+  const handledAt = new Set<string>();
   onTestFinished(seedRandomness(scenario.seed));
   const aws = await startVirtualNetwork(stacks, {
     instantCalls: true,
     depthLag: { depthLagMs: countLagMs },
     queues: [archiveArn],
+    applications: toModules(functions, ({ broker }) =>
+      aHandlerModule(() => void handledAt.add(broker)),
+    ),
   });
   const admin = await aws.connectAdmin();
   const bridge = findBridge(scenario);
-  const source = getSource(scenario);
-  const handledAt = new Set<Broker>();
   /** What is wrong now. Every command and repair updates it. */
   const state = {
-    consumers: new Set<Broker>(),
+    consumers: new Set<Broker>(scenario.functions),
     failures: new Map<Failure["at"], Failure>(),
     /** The places that have failed at some time, and may still be catching up. */
     hasFailed: new Set<string>(),

@@ -161,16 +161,18 @@ function isTrue({ code, broker, message }: FlowCause, { scenario, state }: Incid
     case "held":
     case "handover":
       return state.isPromoted;
-    case "broker-down":
     case "broker-unreachable":
-    case "consumer-unknown":
     case "lambda-unreachable":
     case "sns-unreachable":
+      return state.failures.has(broker as Failure["at"]);
+    case "broker-down":
+    case "consumer-unknown":
     case "target-failing":
     case "subscription-failed":
       return state.hasFailed.has(broker);
     case "message-ttl":
-      return scenario.network === "triangle";
+      // Only a demoted broker adds a hop to a triangle's direct links.
+      return scenario.network === "triangle" && state.isPromoted;
     case "link-failing":
     case "bridge-failing":
     case "route-pending":

@@ -73,6 +73,8 @@ export interface Scenario {
   readonly from: Broker;
   /** The brokers that have a client as a consumer. */
   readonly consumers: readonly Broker[];
+  /** The brokers at which a Lambda function consumes the destination. No seed draws these. */
+  readonly functions?: readonly Broker[];
   readonly promotion?: Promotion;
   readonly isPaused?: boolean;
   readonly stoppedLink?: `${Broker} -> ${Broker}`;
@@ -81,6 +83,9 @@ export interface Scenario {
   /** How long the state has lasted when the message is sent. */
   readonly ageMs: number;
 }
+
+/** A silent broker shows after 70 seconds, and the wait for the counts supplies the rest. */
+export const earliestAgeMs = 10_000;
 
 /** Returns what the clients read. For `orders`, that is the queue of its network subscription. */
 export function getSource({ destination }: Pick<Scenario, "destination">): string {
@@ -129,7 +134,6 @@ export function generateScenario(seed: number): Scenario {
     ...(draw("stops") < 0.3 && { stoppedLink: pick("link", links) }),
     ...(hasBridge && draw("commands") < 0.5 && { bridgeCommands: pick("command", commands) }),
     ...(failure && { failure }),
-    // A broker counts as down after two minutes, and the counts' lag supplies the second one.
-    ageMs: minuteMs * pick("age", failure ? [1, 1, 4] : [0, 2]),
+    ageMs: pick("age", failure ? [earliestAgeMs, minuteMs, 4 * minuteMs] : [0, 2 * minuteMs]),
   };
 }
