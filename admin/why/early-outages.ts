@@ -57,20 +57,20 @@ export async function checkTopicServices(
 }
 
 /**
- * Returns a cause if a broker has missed a tick, and has messages to route. Neither shows an outage
- * alone: a tick can be late, and a busy broker always has such messages.
+ * Returns a cause if a broker has missed a tick, and holds messages. Neither shows an outage
+ * alone: a tick can be late, and a busy broker always holds some.
  *
  * @param probeTimes When each outgoing link was last probed. The uptime's row can omit a tick, so
  *   without these a missed tick does not show.
  */
 export async function checkSilence(
   { stateStore, config: { broker } }: AdminBroker,
-  inputs: readonly { readonly depth: Depth }[],
+  queues: readonly { readonly depth?: Depth | undefined }[],
   probeTimes: readonly number[],
   now: number,
 ): Promise<FlowCause | undefined> {
   if (probeTimes.length === 0) return undefined;
-  if (inputs.every(({ depth }) => depth.waiting + depth.inFlight === 0)) return undefined;
+  if (!queues.some(({ depth }) => depth?.waiting || depth?.inFlight)) return undefined;
   const uptime = await uptimeRow(stateStore).read();
   if (!uptime) return undefined;
   const silenceMs = now - Math.max(uptime.value.handledUpTo, ...probeTimes);
@@ -78,7 +78,7 @@ export async function checkSilence(
   return createBlocker(
     "lambda-unreachable",
     broker,
-    `Broker ${broker} has unrouted messages, and has shown no sign of life for ` +
+    `Broker ${broker} holds messages, and has shown no sign of life for ` +
       `${Math.round(silenceMs / 1_000)} s. It may be down.`,
     `Ask again in a minute. ${downAdvice}`,
     ["status", "--broker", broker],

@@ -129,13 +129,8 @@ async function readState(
   const queues = (await listConsumerQueues(broker, destinations, connections))
     .filter((queue) => matches(queue.destination))
     .map((queue) => measureQueue(broker, queue));
-  const health = await checkConsumers(
-    broker,
-    registered,
-    await Promise.all(queues),
-    timeoutMs,
-    listing,
-  );
+  const measured = await Promise.all(queues);
+  const health = await checkConsumers(broker, registered, measured, timeoutMs, listing);
   const scan = depth?.waiting
     ? (await drainRows(stateStore).read(snapshot.key))?.value.lastScan
     : undefined;
@@ -162,7 +157,7 @@ async function readState(
       nextDueAt: records[0].deliveryTime,
     },
     isCatchingUp: await isCatchingUp(broker, inputs, [], now),
-    silence: await checkSilence(broker, inputs, probeTimes, now),
+    silence: await checkSilence(broker, [...inputs, ...measured], probeTimes, now),
     handlerErrors,
     consumerCauses: health.causes,
     holdFacts: await readHoldFacts(broker),

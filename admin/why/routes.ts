@@ -112,7 +112,7 @@ function explainDownBrokers(
     (view !== undefined && getDirectTarget(from, view) === to);
   return path.flatMap((at) => {
     const { isDown, silence } = brokers.get(brokerId(at)) ?? {};
-    if (!isDown) return silence && !skipsRouting ? silence : [];
+    if (!isDown) return silence ?? [];
     const effect = skipsRouting
       ? "These messages may need no routing, so they may still reach a consumer that runs."
       : "The messages wait until it returns, or until a standby takes over.";

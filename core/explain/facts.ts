@@ -68,7 +68,7 @@ export interface BrokerFacts {
     | undefined;
   /** For a topic, the services that do not answer. */
   readonly serviceOutages?: readonly FlowCause[];
-  /** Set if the broker has unrouted messages, and has missed a tick. */
+  /** Set if the broker holds messages, and has missed a tick. */
   readonly silence?: FlowCause | undefined;
   /** Why a client has no SNS subscription to the topic. */
   readonly subscriberError?: string | undefined;

@@ -149,6 +149,12 @@ describe("an outage", () => {
     expect(listCodes(answer)).toEqual([code]);
   });
 
+  test("of Lambda shows early for a bridge of the producer's own topic", async () => {
+    const changes = { destination: "topic://audit", from: "eu", ageMs: earliestAgeMs } as const;
+    const [answer] = await follow({ ...changes, failure: { ...lambda, at: "eu" } });
+    expect(listCodes(answer)).toEqual(["lambda-unreachable"]);
+  });
+
   test("of Lambda has a subscription's event counted in the feed", async () => {
     const [answer] = await follow({
       destination: "topic://orders",
