@@ -6,7 +6,11 @@ import type { DeliveryEnding } from "./consuming/outcomes.ts";
 /** A transaction's own sends exceed a limit, whatever other transactions hold. */
 export class OversizedTransaction extends Refusal {
   constructor(limit: string) {
-    super("limit-exceeded", `${limit}: commit more often`);
+    // A send can be refused before the client has said how many messages it received.
+    super(
+      "limit-exceeded",
+      `${limit}: raise that limit at the gateway or, unless one received message causes all the sends, commit more often`,
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 import { SpanMqError } from "../../client/index.ts";
-import { checkMessage, sleep, TaskSet } from "../../client/internal.ts";
+import { checkMessage, sleep, TaskSet, waitUntil } from "../../client/internal.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { listPrimariesOf, listStandbysOf } from "../../core/config/standby.ts";
 import { describeFailure } from "../../core/error-text.ts";
@@ -95,6 +95,7 @@ export class Committer {
   /**
    * Rolls back a commit that has sent nothing. Unless the application is at fault, a client that
    * would count the rollback towards its own limit loses its connection instead of being answered.
+   * One that has exceeded a limit needs the answer, so the gateway excuses its inputs instead.
    */
   async #refuse(transaction: Transaction, error: unknown): Promise<false> {
     const { inputs } = transaction;
@@ -103,14 +104,28 @@ export class Committer {
     this.#reportRefused(transaction, error);
     if (ending === "interrupted" && inputs.length > 0) {
       this.#reportAbandoned(transaction, error);
-      await sleep(refusalCooldownMs);
+      await this.#coolDown(inputs);
     }
+    const isOverLimit = error instanceof Refusal && error.reason === "limit-exceeded";
+    const isBlameless = ending !== "failed";
+    if (isBlameless && isOverLimit) for (const { message } of inputs) message.isExcused = true;
     const mustClose =
-      ending !== "failed" && inputs.some(({ message }) => isSavedByClosing(message));
+      isBlameless && !isOverLimit && inputs.some(({ message }) => isSavedByClosing(message));
     this.#undo(transaction, ending);
     if (!mustClose) throw new Refusal("rolled-back", text);
     this.#origin.close(new Refusal("unavailable", text));
     return false;
+  }
+
+  /** A client that redelivers from its own memory skips a batch's delay, so its answer waits. */
+  async #coolDown(inputs: readonly Input[]): Promise<void> {
+    await sleep(refusalCooldownMs);
+    await waitUntil(
+      async () =>
+        this.#origin.isGone() ||
+        this.#broker.isStopping ||
+        inputs.every(({ message }) => message.hiddenUntil <= Date.now()),
+    );
   }
 
   #reportRefused({ inputs }: Transaction, error: unknown): void {
@@ -299,16 +314,20 @@ async function applyOutcomes({ inputs }: Transaction, mode: DeleteMode): Promise
 }
 
 /**
- * Delays the redelivery of a batch that would fail again. The delay doubles with SQS's count of
- * receives, so it keeps growing across connections and gateways.
+ * Delays the redelivery of a batch that would fail again. The delay doubles with each refusal. SQS's
+ * count of receives keeps it growing across gateways.
  */
 function delayBatch(inputs: readonly Input[]): void {
   const count = inputs.reduce(
-    (max, { message }) => Math.max(max, message.received.deliveryCount),
+    (max, { message }) =>
+      Math.max(max, message.received.deliveryCount, (message.count.refusalCount ?? 0) + 1),
     1,
   );
   const until = Date.now() + Math.min(refusalCooldownMs * 2 ** count, maxOversizedDelayMs);
-  for (const { message } of inputs) message.hiddenUntil = until;
+  for (const { message } of inputs) {
+    message.hiddenUntil = until;
+    message.count = { ...message.count, refusalCount: count };
+  }
 }
 
 /** The application has seen every message that it did not release. */

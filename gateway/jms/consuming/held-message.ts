@@ -52,6 +52,8 @@ export class HeldMessage {
   waitingSince = 0;
   /** If its delivery ends before this time, it waits in SQS until then. */
   hiddenUntil = 0;
+  /** A limit of the gateway has rolled this delivery back, so its client cannot fail it. */
+  isExcused = false;
   deleteMode: DeleteMode = "now";
   /** JMSXGroupFirstForConsumer for this delivery. */
   isFirstOfGroup = false;
@@ -85,6 +87,7 @@ export class HeldMessage {
   deliverTo(holder: Holder): void {
     this.#state = "delivered";
     this.#holder = holder;
+    this.isExcused = false;
     holder.held.add(this);
     holder.count += 1;
     holder.bytes += this.bytes;
@@ -120,7 +123,8 @@ export class HeldMessage {
     holder.count -= 1;
     holder.bytes -= this.bytes;
     holder.reader.onSettled?.(this);
-    this.owner.onSettled(this, holder, ending, rejection);
+    const isExcused = this.isExcused && (ending === "failed" || ending === "refused");
+    this.owner.onSettled(this, holder, isExcused ? "interrupted" : ending, rejection);
   }
 
   /** Leaves the message to the client library, which deletes, returns or dead-letters it. */

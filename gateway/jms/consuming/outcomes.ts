@@ -108,5 +108,6 @@ function judgeRetry(count: DeliveryCount, rejection: Rejection | undefined): Jud
 }
 
 function markRedelivered(count: DeliveryCount, isOwedDelivery: boolean): DeliveryCount {
-  return count.deliveryCount > 1 ? count : { deliveryCount: 2, isGuess: true, isOwedDelivery };
+  if (count.deliveryCount > 1) return count;
+  return { ...count, deliveryCount: 2, isGuess: true, isOwedDelivery };
 }

@@ -31,7 +31,7 @@ describe.for([
     await client.close();
     expect(await Promise.all([drain(queue), drain("out")])).toEqual([inputs, []]);
     const [text = ""] = listProblems(code);
-    expect(text).toContain(limit);
+    expect(text).toContain(`(${limit}): raise that limit`);
     expect(text.match(/message \S+ of queue:\/\/in/g)).toHaveLength(inputs.length);
   });
 });
@@ -51,7 +51,9 @@ describe.for([
       const transactionId = client.begin();
       for (const body of bodies) client.write(client.createMessage("out", body, { transactionId }));
       consumer.ack(batch, "standard", transactionId);
-      return client.commit(transactionId).catch(({ message }) => message);
+      const error = await client.commit(transactionId).catch(({ message }) => message);
+      await client.close(batch[1]);
+      return error;
     },
     async AMQP({ amqpPort }: Setup) {
       const client = await connectJms(amqpPort);
@@ -118,15 +120,66 @@ test.for([
   expect(await Promise.all([drain(queue), drain("out")])).toEqual([inputs, []]);
 });
 
+describe("an OpenWire client whose batch is too large", () => {
+  type Job = Awaited<ReturnType<Awaited<ReturnType<typeof startOnVirtualClock>>["receive"]>>;
+
+  async function refuseBatch() {
+    const setup = await startOnVirtualClock({ ...atomic, limits: { maxTransactionMessages: 1 } });
+    await setup.fill("in", ["a", "b"]);
+    const job = await setup.receive("in");
+    await expectRefusal(job);
+    return { ...setup, job };
+  }
+
+  async function expectRefusal(job: Job) {
+    await expect(commit(job, job.received, ["c", "d"])).rejects.toMatchObject({
+      className: "javax.jms.TransactionRolledBackException",
+      message: expect.stringContaining("maxTransactionMessages"),
+    });
+  }
+
+  function commit({ client, consumer }: Job, inputs: Job["received"], bodies: string[]) {
+    const transactionId = client.begin();
+    for (const body of bodies) client.write(client.createMessage("out", body, { transactionId }));
+    consumer.ack(inputs, "standard", transactionId);
+    return client.commit(transactionId);
+  }
+
+  test("stays connected, and waits longer at each repeat, also after giving the batch up", async () => {
+    const { job, drain } = await refuseBatch();
+    for (const seconds of [2, 4, 8, 16, 32, 60, 60]) {
+      const startedAt = Date.now();
+      if (seconds === 16) {
+        job.consumer.ack(job.received.splice(0), "poison");
+        while (job.received.length < 2) await sleep(100);
+      }
+      await expectRefusal(job);
+      expect((Date.now() - startedAt) / 1_000).toBeCloseTo(seconds + 1, -0.6);
+    }
+    await commit(job, job.received, ["sum"]);
+    expect(await Promise.all(["in", "out", "ActiveMQ.DLQ"].map(drain))).toEqual([[], ["sum"], []]);
+  });
+
+  test.for<[string, (job: Job) => unknown]>([
+    ["closes its consumer", ({ consumer, received }) => consumer.close(received.at(-1))],
+    ["crashes", ({ client }) => client.crash()],
+  ])("uses no delivery if it then %s", async ([, leave]) => {
+    const { job, receive } = await refuseBatch();
+    await leave(job);
+    const { received } = await receive("in");
+    expect(received.map(({ deliveryCount }) => deliveryCount)).toEqual([2, 2]);
+  });
+});
+
 describe("an OpenWire client whose send was refused", () => {
   const limits = { maxTransactionBytes: 5_000 };
 
   test.for([
-    ["keeps its connection if its only input is too large", ["a"], 0, [6], false],
-    ["keeps it if a shared limit hid that", ["a"], 4, [3, 3], false],
-    ["loses it if its batch is too large", ["a", "b"], 0, [6], true],
-    ["loses it if another transaction took the room", ["a"], 4, [3], true],
-  ] as const)("%s", async ([, inputs, otherSize, sizes, isClosed]) => {
+    ["can dead-letter its only input if that is too large", ["a"], 0, [6], "ActiveMQ.DLQ"],
+    ["can do so if a shared limit hid that", ["a"], 4, [3, 3], "ActiveMQ.DLQ"],
+    ["cannot dead-letter a batch that is too large", ["a", "b"], 0, [6], "in"],
+    ["cannot do so if another transaction took the room", ["a"], 4, [3], "in"],
+  ] as const)("%s", async ([, inputs, otherSize, sizes, queue]) => {
     const { fill, receive, drain } = await startOnVirtualClock({ limits });
     await fill("in", inputs);
     const { client, consumer, received } = await receive("in");
@@ -137,11 +190,10 @@ describe("an OpenWire client whose send was refused", () => {
         "maxTransactionBytes",
       );
     consumer.ack(received, "standard", transactionId);
-    await client.rollback(transactionId).catch(() => {});
-    await sleep(5_000);
-    expect(client.socket.destroyed).toBe(isClosed);
-    // A client that stays connected redelivers the message from its memory.
-    expect((await drain("in")).sort()).toEqual(isClosed ? inputs : []);
+    await client.rollback(transactionId);
+    consumer.ack(received, "poison");
+    await client.close();
+    expect((await drain(queue)).sort()).toEqual(inputs);
   });
 });
 
