@@ -3,6 +3,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import junit.framework.Test;
 import junit.framework.TestCase;
 import junit.framework.TestSuite;
@@ -31,10 +32,14 @@ final class TestCatalog {
     for (var className : names.stream().map(TestCatalog::toClassName).distinct().toList()) {
       catalog.addClass(Class.forName(className));
     }
-    var missing = names.stream().filter(name -> !catalog.tests.containsKey(name)).toList();
+    var missing = names.stream().filter(name -> !catalog.tests.containsKey(toKey(name))).toList();
     if (!missing.isEmpty()) throw new IllegalArgumentException("ActiveMQ has no such tests: " + missing);
-    catalog.tests.keySet().retainAll(names);
-    return catalog.tests;
+    return names.stream().collect(Collectors.toMap(name -> name, name -> catalog.tests.get(toKey(name))));
+  }
+
+  /** Sorts a name's parameters, because ActiveMQ lists them in an order that depends on the JDK. */
+  private static String toKey(String name) {
+    return Arrays.stream(name.split(" \\{|, |}")).sorted().collect(Collectors.joining("|"));
   }
 
   static String toClassName(String testName) {
@@ -76,6 +81,6 @@ final class TestCatalog {
   }
 
   private void add(Class<?> type, String methodName, TestBody body) {
-    tests.putIfAbsent(type.getName().substring(PACKAGE.length()) + "#" + methodName, body);
+    tests.putIfAbsent(toKey(type.getName().substring(PACKAGE.length()) + "#" + methodName), body);
   }
 }
