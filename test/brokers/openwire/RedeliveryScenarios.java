@@ -25,7 +25,7 @@ class RedeliveryScenarios extends Scenario {
     receive(outside.createConsumer(queue(".out")));
   }
 
-  /** Commits a batch of 100 more often than the client's limit allows, and then two of 50. */
+  /** Commits a batch of 100 more often than the client's limit allows, and then two of 50. Each input has two outputs. */
   void batchOf100() throws Exception {
     var sender = open(SESSION_TRANSACTED);
     send(sender, queue(), IntStream.range(0, 100).mapToObj(String::valueOf).toArray(String[]::new));
@@ -37,7 +37,7 @@ class RedeliveryScenarios extends Scenario {
       if (committed.size() == 100) break;
       var batch = new HashSet<String>();
       while (batch.size() < size) batch.add(((TextMessage) consumer.receive(ARRIVAL_MS)).getText());
-      send(session, queue(".out"), "sum");
+      send(session, queue(".out"), IntStream.range(0, 2 * size).mapToObj(String::valueOf).toArray(String[]::new));
       var result = attempt(session::commit).split(":")[0];
       observed.add(result);
       if (result.equals("ok")) committed.addAll(batch);
