@@ -9,6 +9,7 @@ import { findSubscription, type NetworkSubscription } from "../../core/destinati
 import { describeFailure } from "../../core/error-text.ts";
 import type { BrokerId } from "../../core/ids.ts";
 import { joinSelectors } from "../../core/selector/join.ts";
+import { shell } from "../../core/shell-command.ts";
 import type { ReplayJobRequest } from "../../core/standby/job-request.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { type AdminNetwork, openAnyBroker } from "../brokers/network.ts";
@@ -152,7 +153,7 @@ async function openBrokers(
       const role = kept ? `, which keeps the events of ${kept.primary}` : "";
       const { config } = await openAnyBroker(network);
       const part = findStandby(config, name, subscription.topic)
-        ? `, or replay only its own events with --from ${name} and --until (from and until in the API)`
+        ? shell`, or replay only its own events with --from ${name} and --until (from and until in the API)`
         : "";
       const text = `cannot read broker ${name}${role} (${describeFailure(cause)}): wait until it answers${part}`;
       throw new SpanMqError(text, { code: "BROKER_UNAVAILABLE", cause });

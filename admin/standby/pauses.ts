@@ -38,6 +38,6 @@ function isCountOf(count: RecoveryResult["destinations"][number], pause: PauseTa
 
 function adviseResume(network: AdminNetwork, pause: PauseTarget, broker: string): string {
   const args = ["resume", pause.destination, ...toSubscriptionOption(pause), "--broker", broker];
-  const command = network.formatCommand?.(args) ?? shell`spanmq ${args}`;
+  const command = network.formatCommand?.(args) ?? shell`spanmq resume ${args.slice(1)}`;
   return `Its messages wait there until you run: ${command}`;
 }
