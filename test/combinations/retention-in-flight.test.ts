@@ -75,7 +75,11 @@ test("a slow relay keeps a refused message for as long as SQS does", async () =>
   });
   const { aws, send } = await startRelays([stack]);
   const error = createAwsError("AccessDeniedException", "denied");
-  aws.interfere((call) => (isTargetCall(call) ? error : undefined));
+  aws.interfere((call) => {
+    if (isTargetCall(call)) return error;
+    // A renewal that wins the race with the relay would keep the message for another week.
+    return call.operation === "ReceiveMessage" ? {} : undefined;
+  });
   await send("orders", "a");
   await sleep(2_000);
   expect(await countDaysUntilEmpty(aws.cloud.queues, "orders")).toBeGreaterThan(13);
