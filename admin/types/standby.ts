@@ -74,9 +74,9 @@ export interface ReplayRequest extends WaitOptions<RecoveryResult> {
 
 /** The progress or result of a promotion or replay job. Times are milliseconds since the epoch. */
 export interface RecoveryResult {
-  /** The broker whose messages are recovered. A history lists several, as in `eu, us`. */
+  /** The broker whose messages are recovered. A network subscription's replay has several: `eu, us`. */
   readonly from: string;
-  /** The broker that sends them. A history lists several. */
+  /** The standby that sends them, or several for a network subscription's replay. */
   readonly broker: string;
   /** How many messages there are to send, in all destinations. */
   readonly total: number;

@@ -33,7 +33,7 @@ export async function readIdleBridges(
   const active = consumers
     .filter((each) => matches(each.destination) && each.count > 0)
     .filter(({ stopped, rejected, selector }) => !stopped && !rejected && !selector);
-  // Another reader of the shared queue takes what an idle bridge leaves there.
+  // A paused or stopped bridge blocks nothing if another consumer reads the same SQS queue.
   const isShared = active.length > idle.filter(({ bridge }) => !bridge.selector).length;
   return idle.map(({ bridge, cause }) => ({
     selector: bridge.selector,

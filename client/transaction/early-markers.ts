@@ -1,4 +1,5 @@
-// Marks the inputs of a gateway's commit that its DynamoDB transaction has no room for.
+// A gateway's commit writes a marker row for each message that it consumes, called an input. One
+// DynamoDB transaction holds 100 items, so this file marks the inputs that do not fit.
 //
 // Such an input gets an early marker first, which names the commit's decision row. The transaction
 // creates that row as one more marker, and only then do the early markers count. Another process

@@ -15,7 +15,7 @@ export interface StoredQueue {
   processTimers(): void;
 }
 
-/** Lists the messages that a receiver has or can get. */
+/** Lists a queue's visible and in-flight messages, but none that SQS still delays. */
 export function listUndelayed({ messages, inflightMessages }: StoredQueue): StoredMessage[] {
   return [...messages, ...[...inflightMessages.values()].map(({ message }) => message)];
 }

@@ -14,7 +14,7 @@ const controlArn = toFunctionArn("spanmq-shop-eu-control", regions.eu);
 
 type Aws = Awaited<ReturnType<typeof startPair>>["aws"];
 
-/** On AWS's timing, the latest probe stays in doubt, because SQS may not count it yet. */
+/** SQS's counts lag by a minute, so `status` cannot tell the latest probe from a real message. */
 const latestProbe = 1;
 
 test.for(["lambda-polling", "lambda-invocations"] as const)(
