@@ -7,7 +7,6 @@ import { Attempt, admit, type Delivery, decodeRecord } from "../client/delivery/
 import type { SourceQueue } from "../client/internal.ts";
 import type { Destination } from "../core/destination/destination.ts";
 import { isFifo } from "../core/destination/fifo.ts";
-import { groupBy } from "../core/group-by.ts";
 import { countingMs } from "./first-tries.ts";
 
 /** A message that stays is hidden this long, so that a running poll does not receive it again. */
@@ -74,7 +73,7 @@ export async function admitAll(
     }
   }
 
-  const groups = groupBy(received, (raw) =>
+  const groups = Map.groupBy(received, (raw) =>
     isFifo(destination) ? raw.Attributes?.MessageGroupId : raw,
   );
   await Promise.all([...groups.values()].map(admitGroup));

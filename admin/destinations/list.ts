@@ -4,7 +4,6 @@ import { type Destination, toDestinationKey } from "../../core/destination/desti
 import { isExisting } from "../../core/destination/existing.ts";
 import { findSubscription } from "../../core/destination/virtual.ts";
 import { describeFailure } from "../../core/error-text.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { findLinkName } from "../../core/link/name.ts";
 import type { DestinationRecord } from "../../core/model/records.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
@@ -46,7 +45,7 @@ export async function listDestinations(
         getRank(a) - getRank(b) || a.key.localeCompare(b.key) || a.broker.localeCompare(b.broker),
     );
   const rows = [
-    ...groupBy(selected, ({ key }, index) => (pageBy === "item" ? index : key)).values(),
+    ...Map.groupBy(selected, ({ key }, index) => (pageBy === "item" ? index : key)).values(),
   ];
   const page = rows.slice(offset, offset + limit).flat();
   const brokers = network.brokers.filter(({ broker }) =>

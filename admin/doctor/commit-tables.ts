@@ -1,4 +1,3 @@
-import { groupBy } from "../../core/group-by.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { readConnections } from "../destinations/consumers.ts";
 import type { DoctorFinding } from "../types/doctor.ts";
@@ -6,7 +5,7 @@ import type { DoctorFinding } from "../types/doctor.ts";
 /** Compares the tables that a broker's gateways name in their consumers' heartbeats. */
 export async function checkCommitTables(broker: AdminBroker): Promise<DoctorFinding> {
   const connections = (await readConnections(broker)).filter(({ commitTable }) => commitTable);
-  const tables = [...groupBy(connections, ({ commitTable }) => commitTable)].map(
+  const tables = [...Map.groupBy(connections, ({ commitTable }) => commitTable)].map(
     ([table, users]) =>
       `${table} (on ${[...new Set(users.map(({ client }) => client?.host))].join(", ")})`,
   );

@@ -1,4 +1,3 @@
-import { groupBy } from "../../core/group-by.ts";
 import type { PauseTarget } from "../../core/model/pauses.ts";
 import { toOption } from "../../core/shell-command.ts";
 import { formatDuration } from "../destinations/duration.ts";
@@ -12,7 +11,7 @@ interface PauseSummary {
 
 /** Returns one summary for each queue and reason, with the age of the oldest such pause. */
 export function summarizePauses(pauses: readonly QueuePause[], now: number): PauseSummary[] {
-  const groups = groupBy(pauses, (pause) => `${describeTarget(pause)}\n${pause.reason}`);
+  const groups = Map.groupBy(pauses, (pause) => `${describeTarget(pause)}\n${pause.reason}`);
   return [...groups.values()].map((group) => {
     const oldest = group.reduce((a, b) => (b.pausedAt < a.pausedAt ? b : a));
     const brokers = group.map(({ broker }) => broker);

@@ -5,7 +5,6 @@ import { isAccessDenied } from "../../aws/errors.ts";
 import { SpanMqError } from "../../client/internal.ts";
 import { disabledSourcesRow, pauseRows } from "../../core/broker/state/rows.ts";
 import { describeFailure } from "../../core/error-text.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { DisabledSource } from "../../core/model/records.ts";
 import type { AdminBroker } from "../brokers/broker.ts";
 import { type EventSource, listSettledSources, switchSources } from "../pauses/event-sources.ts";
@@ -45,7 +44,7 @@ async function disableSources(
 /** Enables the event sources that this or an interrupted command has disabled. */
 export async function restoreFunctions(broker: AdminBroker): Promise<void> {
   const disabled = await readDisabledSources(broker);
-  for (const [destination, sources] of groupBy(disabled, (each) => each.destination)) {
+  for (const [destination, sources] of Map.groupBy(disabled, (each) => each.destination)) {
     if (!(await addToPause(broker, destination, sources)))
       await enableSources(broker, destination, sources).catch((cause: unknown) => {
         throw new SpanMqError(

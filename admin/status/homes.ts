@@ -8,7 +8,6 @@ import {
   type HomeFacts,
 } from "../../core/explain/home.ts";
 import { formatNames } from "../../core/format-names.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { LinkId } from "../../core/ids.ts";
 import type { BrokerRecord } from "../../core/model/records.ts";
 import { getCurrentHome } from "../../core/standby/promotion/home.ts";
@@ -51,7 +50,10 @@ export async function readHomeReport(broker: AdminBroker): Promise<HomeReport> {
     }),
   );
   const routes: HomeLink[] = [];
-  for (const [link, queues] of groupBy(sent, (each) => findHomeRoute(each, config.broker)?.link)) {
+  for (const [link, queues] of Map.groupBy(
+    sent,
+    (each) => findHomeRoute(each, config.broker)?.link,
+  )) {
     const undelivered = link && addresses.undelivered(link, true);
     if (!link || !undelivered) continue;
     const parked = await countMessages(broker, [undelivered]);

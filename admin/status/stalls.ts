@@ -1,4 +1,3 @@
-import { groupBy } from "../../core/group-by.ts";
 import { summarizeStalls } from "../destinations/stalls.ts";
 import type { Problem } from "../types/status.ts";
 import type { BrokerReport } from "./problems.ts";
@@ -17,7 +16,7 @@ export function findStalls(reports: readonly BrokerReport[]): {
     status: { broker },
     consumers,
   } of reports)
-    for (const [key, group] of groupBy(consumers, ({ destination }) => destination)) {
+    for (const [key, group] of Map.groupBy(consumers, ({ destination }) => destination)) {
       const message = summarizeStalls(group)?.message;
       if (message === undefined) continue;
       const command = ["consumers", key, "--broker", broker];

@@ -5,7 +5,6 @@ import { type Destination, toDestinationKey } from "../../core/destination/desti
 import { listSubscriptionsTo } from "../../core/destination/virtual.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import type { BrokerFacts } from "../../core/explain/facts.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { brokerId } from "../../core/ids.ts";
 import { findLinkName } from "../../core/link/name.ts";
 import type { Message } from "../../core/message/message.ts";
@@ -226,7 +225,7 @@ function summarize(
   const clauses = (["flows", "paused", "blocked", "unknown"] as const)
     .filter(listTargets)
     .map((verdict) => `${verbs[verdict]} ${listTargets(verdict)}`);
-  for (const [wait, group] of groupBy(routes, findWait))
+  for (const [wait, group] of Map.groupBy(routes, findWait))
     if (wait) clauses.push(consumerWaits[wait](group.map(({ to }) => to).join(", ")));
   const sample = message.id ? ` like ${message.id}` : "";
   const waiting = origin?.depth?.waiting;

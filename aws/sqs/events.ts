@@ -1,6 +1,5 @@
 import type { SQSClient } from "@aws-sdk/client-sqs";
 import type { Addresses } from "../../core/destination/addresses.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { toXmlSafeJson } from "../../core/message/wire/text.ts";
 import type { EventSender, OutgoingEvent } from "../../core/model/event-senders.ts";
 import { toWireEvent } from "../../core/model/events.ts";
@@ -28,7 +27,7 @@ export function createEventSender(options: EventSenderOptions): EventSender {
   return {
     send: async (events) => {
       const { own, brokerOf } = await options.addressResolver();
-      const eventsByBroker = groupBy(events, ({ to }) => to);
+      const eventsByBroker = Map.groupBy(events, ({ to }) => to);
       await sendToSelf(options, own, eventsByBroker.get(own.location.id) ?? []);
 
       const peers = [...eventsByBroker].filter(([broker]) => broker !== own.location.id);

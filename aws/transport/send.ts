@@ -10,7 +10,6 @@ import {
   type SQSClient,
 } from "@aws-sdk/client-sqs";
 import { toBatches } from "../../core/batches.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { WireMessage } from "../../core/message/message.ts";
 import { isValidTraceHeader } from "../../core/message/wire/transport-fields.ts";
 import type { FifoOrdering, SendResult } from "../../core/ports/send.ts";
@@ -85,7 +84,7 @@ export async function sendInGroups<T, Key>(
   sendGroup: (key: Key, group: readonly T[]) => Promise<readonly SendResult[]>,
 ): Promise<readonly SendResult[]> {
   const results: SendResult[] = [];
-  const groups = groupBy([...messages.entries()], ([, message]) => getKey(message));
+  const groups = Map.groupBy([...messages.entries()], ([, message]) => getKey(message));
   const sends = [...groups].map(async ([key, members]) => {
     const group = members.map(([, message]) => message);
     const groupResults = await sendGroup(key, group);

@@ -3,7 +3,6 @@
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
 import { isFifo } from "../../core/destination/fifo.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { JournalEntry } from "../../core/standby/entries.ts";
 import { getSubscriptionsKey } from "../../core/standby/layout.ts";
 import type { KnownSubscriptions } from "../../core/standby/subscriptions.ts";
@@ -132,7 +131,7 @@ function createJournal(mix: Mix, foldedUntil: number): MixJournal {
       ...renew(since),
       ...sources.flatMap((source) => source.listEntries(since, until)),
     ];
-    for (const [segment, group] of groupBy(entries, ({ at }) => Math.floor(at / segmentMs)))
+    for (const [segment, group] of Map.groupBy(entries, ({ at }) => Math.floor(at / segmentMs)))
       writeEntries(bucket, group, Math.min(until, (segment + 1) * segmentMs));
     since = until;
   }

@@ -2,7 +2,6 @@
 
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { getFoldLimits } from "../../core/broker/standby/journal/fold-limits.ts";
-import { groupBy } from "../../core/group-by.ts";
 import {
   type DestinationKeys,
   getCopiesKey,
@@ -70,7 +69,7 @@ export class SourceHistory {
       const { consumedAt, dueAt = 0 } = source.getLife(index);
       return (source.kind === "topic" ? dueAt : Number(consumedAt[0])) >= foldedUntil;
     });
-    this.#open = groupBy(open, (index) => getPageNumber(source.getTimestamp(index)));
+    this.#open = Map.groupBy(open, (index) => getPageNumber(source.getTimestamp(index)));
   }
 
   listObjects(): (readonly [string, LazyObject])[] {

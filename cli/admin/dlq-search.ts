@@ -8,7 +8,6 @@ import type {
 import type { Listing, UnreachableBroker } from "../../admin/types/status.ts";
 import { listStandbysOf } from "../../core/config/standby.ts";
 import { describeFailure } from "../../core/error-text.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { CliError, hasErrorCode } from "../terminal/errors.ts";
 
 /** The dead letters that a search found at one broker, and the queues that it read. */
@@ -33,7 +32,7 @@ export async function searchDeadLetters(
   }
   const selected = await selectQueues(network, request.queue);
   const unreachable: UnreachableBroker[] = [...selected.unreachable];
-  const queuesByBroker = groupBy(selected.items, ({ broker }) => broker);
+  const queuesByBroker = Map.groupBy(selected.items, ({ broker }) => broker);
   // A scan can outlast the timeout of a listing, and must not be abandoned while it hides messages.
   const searches = network.brokers.map(async ({ broker, region }) => {
     const queues = queuesByBroker.get(broker);
@@ -78,7 +77,7 @@ async function selectQueues(
   if (name !== undefined && items.length + unreachable.length === 0)
     throw new CliError(`No broker has a dead-letter queue ${name}. See "spanmq dlq list".`);
   // Every broker accepts an ARN. One reads that queue, preferably the one that it belongs to.
-  const byArn = [...groupBy(items, ({ arn }) => arn).values()];
+  const byArn = [...Map.groupBy(items, ({ arn }) => arn).values()];
   const owned = byArn.flatMap(
     (group) => group.find(({ queue }) => queue !== name) ?? group[0] ?? [],
   );

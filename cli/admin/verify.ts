@@ -1,6 +1,5 @@
 import { type Command, Option } from "commander";
 import type { VerifyCheck, VerifyReport } from "../../admin/verify/types.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { openAdminNetwork } from "../network/connection.ts";
 import { parseDurationMs } from "../terminal/arguments.ts";
 import { CliError, exitCodes } from "../terminal/errors.ts";
@@ -92,7 +91,7 @@ async function runVerifyCommand(flags: VerifyFlags, command: Command): Promise<v
 
 export function printChecks({ checks, problems }: VerifyReport): void {
   print(`${formatTable(checks, columns)}\n`);
-  for (const [remedy, group] of groupBy(checks, (check) => check.remedy)) {
+  for (const [remedy, group] of Map.groupBy(checks, (check) => check.remedy)) {
     const names = new Set(group.map(({ kind, subject }) => `${kind} ${subject}`));
     if (remedy) print(`For ${[...names].join(", ")}:\n  ${remedy}`);
   }

@@ -5,7 +5,6 @@ import { type Destination, toDestination } from "../../core/destination/destinat
 import { compileFilter, type DestinationFilter } from "../../core/destination/filter.ts";
 import { buildClientPresence } from "../../core/presence/consumers.ts";
 import type { ConsumerSpec } from "../../core/presence/presence.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { onAbort, waitUntil, withDeadline } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
 import type { Announcer } from "./announcer.ts";
@@ -56,7 +55,7 @@ export class SubscriberWait {
       if (now < this.#nextOwnWaitAt) return;
       this.#nextOwnWaitAt = now + periodMs;
     }
-    const aborted = withResolvers<void>();
+    const aborted = Promise.withResolvers<void>();
     const removeListener = onAbort(signal, () => aborted.resolve());
     await Promise.race([this.#join(spec.id), aborted.promise]);
     removeListener();

@@ -1,4 +1,3 @@
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { FreezeDetector, withCallDeadline } from "../async/freezes.ts";
 import { onAbort } from "../async/waiting.ts";
 import type { ConnectionContext } from "../broker/context.ts";
@@ -84,7 +83,7 @@ export class Candidate {
     const { healthCheckTimeoutMs, stopped } = this.#options;
     stopped.throwIfAborted();
     const attempt = new AbortController();
-    const stop = withResolvers<never>();
+    const stop = Promise.withResolvers<never>();
     const removeListener = onAbort(stopped, () => stop.reject(stopped.reason));
     try {
       const check = this.open().then((session) => session.checkHealth(attempt.signal));

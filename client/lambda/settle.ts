@@ -6,7 +6,6 @@
 // - The disposal is the reason for which a record was discarded, such as a dead letter.
 
 import { isFifoName } from "../../core/destination/fifo.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { deadLetterOld, outlastsRetention } from "../delivery/retention.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import { findFailure, type Outcome, Unhandled, type Verdict } from "../handling/outcome.ts";
@@ -50,14 +49,16 @@ export function failHandled(
 ): Promise<unknown> {
   const failed = new Set(records);
   const handled = ports.records.filter(isHandled);
-  const settlements = [...groupBy(handled, ({ orderKey }) => orderKey).values()].flatMap((all) => {
-    const head = all.find((record) => failed.has(record));
-    if (!head) return [];
-    const followers = all.slice(all.indexOf(head) + 1);
-    for (const record of followers) markReturning(record);
-    head.group = [head, ...followers];
-    return [settle(ports, head, { error }), ...followers.map(({ counter }) => counter.cancel())];
-  });
+  const settlements = [...Map.groupBy(handled, ({ orderKey }) => orderKey).values()].flatMap(
+    (all) => {
+      const head = all.find((record) => failed.has(record));
+      if (!head) return [];
+      const followers = all.slice(all.indexOf(head) + 1);
+      for (const record of followers) markReturning(record);
+      head.group = [head, ...followers];
+      return [settle(ports, head, { error }), ...followers.map(({ counter }) => counter.cancel())];
+    },
+  );
   return finishInTime(Promise.all(settlements), ports.getRemainingMs());
 }
 

@@ -1,7 +1,6 @@
 import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import pLimit from "p-limit";
 import { maxBatchEntries } from "../../aws/transport/batches.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { TransportRecord } from "../../core/message/message.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { onAbort } from "../async/waiting.ts";
@@ -119,7 +118,7 @@ export async function pollQueue(options: PollOptions): Promise<void> {
     const isFull = messages.length === maxSize && (maxSize === 1 || messages.every(isStandard));
     load.fullReceives = isFull ? load.fullReceives + 1 : 0;
     // `record.group` is the FIFO MessageGroupId. A standard message forms a group by itself.
-    const groups = groupBy(messages, ({ record }, index) => record.group ?? index);
+    const groups = Map.groupBy(messages, ({ record }, index) => record.group ?? index);
     control?.noteReceived(groups.size);
     for (const group of groups.values()) void runGroup(group);
     onLoadChanged?.();

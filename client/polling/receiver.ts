@@ -2,7 +2,6 @@ import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import { isAccessDenied, isNotFoundError } from "../../aws/errors.ts";
 import { receiveMessages } from "../../aws/sqs/messages.ts";
 import { changeVisibility } from "../../aws/sqs/visibility.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { createSharedController, onAbort, sleep } from "../async/waiting.ts";
 import { SpanMqError } from "../errors/errors.ts";
 import type { PollMonitor } from "../worker/poll-monitor.ts";
@@ -101,7 +100,7 @@ export function createReceiver(
 
   async function pollIdleQueue(wanted: ReceiveRequest): Promise<Message[]> {
     const request = new AbortController();
-    const stopped = withResolvers<undefined>();
+    const stopped = Promise.withResolvers<undefined>();
     const poll = requestMessages(wanted, idleWaitSeconds, request).finally(
       onAbort(options.disconnected ?? signal, () => request.abort()),
     );

@@ -1,4 +1,3 @@
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { invalidArgument, SpanMqError } from "../errors/errors.ts";
 
 /** Sends that share a signal share one listener, because Node can warn above ten listeners. */
@@ -16,7 +15,7 @@ export async function sendUnlessAborted<T>(
   if (typeof signal.addEventListener !== "function")
     throw invalidArgument("the signal option must be an AbortSignal, such as controller.signal");
   if (signal.aborted) throw abortedError(signal, "the message was not sent");
-  const { promise: aborted, reject } = withResolvers<never>();
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
   const removeWaiter = addWaiter(signal, () =>
     reject(abortedError(signal, "the message may have been sent, so a retry can duplicate it")),
   );

@@ -9,7 +9,6 @@ import {
   noticeRequestProperty,
   readNotice,
 } from "../../core/message/formats/dead-letter-notice.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import type { BaseConnection } from "../api/base.ts";
 import type { RequestOptions } from "../api/request.ts";
 import { checkInteger } from "../api/validation.ts";
@@ -105,7 +104,7 @@ export class Requester {
     if (this.#isClosed) throw closedError();
     const timeoutMs = timeout ?? defaultTimeoutMs;
     checkInteger("timeout", timeoutMs, 1, maxTimeoutMs);
-    const { promise: reply, resolve, reject } = withResolvers<SpanMqMessage>();
+    const { promise: reply, resolve, reject } = Promise.withResolvers<SpanMqMessage>();
     const ended = new AbortController();
     const request: PendingRequest = {
       destination,

@@ -1,4 +1,3 @@
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { onAbort } from "../async/waiting.ts";
 
 export const maxLingerMs = 10_000;
@@ -34,7 +33,7 @@ export function startLinger(
 
 /** Holds back one batch, until the earliest end of its messages' linger times. */
 export class LingerTimer {
-  readonly #done = withResolvers<void>();
+  readonly #done = Promise.withResolvers<void>();
   readonly ended: Promise<void> = this.#done.promise;
   #endsAt = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;

@@ -1,5 +1,4 @@
 import { maxBatchEntries } from "../../aws/transport/batches.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { returnToQueue, type Verdict } from "../handling/outcome.ts";
 import type { SpanMqMessage } from "../message/received.ts";
 
@@ -87,7 +86,7 @@ export class BatchCollector {
   /** A batch runs within its first message's call, so `close()` and tracing see it as a handler. */
   async add(received: SpanMqMessage, validated: SpanMqMessage): Promise<Verdict> {
     if (this.#isStopped) return returnToQueue;
-    const { promise, resolve } = withResolvers<Entry[] | Verdict>();
+    const { promise, resolve } = Promise.withResolvers<Entry[] | Verdict>();
     const place = this.groupPlaces.get(received);
     const dueAt = Date.now() + this.#limits.maxWaitMs;
     const isIsolated = this.isolated.has(received);

@@ -1,4 +1,3 @@
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { TaskSet } from "../async/tasks.ts";
 import { onAbort, withDeadline } from "../async/waiting.ts";
 
@@ -41,8 +40,8 @@ export class HandlerGate {
     stopping: AbortSignal,
     message: { readonly isHidden: boolean },
   ): Promise<T | undefined> {
-    const started = withResolvers<void>();
-    const ended = withResolvers<void>();
+    const started = Promise.withResolvers<void>();
+    const ended = Promise.withResolvers<void>();
     void this.#turns.run(async () => {
       started.resolve();
       let hasEnded: boolean;
@@ -58,7 +57,7 @@ export class HandlerGate {
   }
 
   async #holdOthers<T>(deliver: () => Promise<T>, stopping: AbortSignal): Promise<T> {
-    const reopened = withResolvers<void>();
+    const reopened = Promise.withResolvers<void>();
     const running = this.#shared;
     this.#reopened = reopened.promise;
     this.#shared = new TaskSet();
@@ -77,7 +76,7 @@ async function waitFor(
   signal?: AbortSignal,
   timeoutMs = maxGateWaitMs,
 ): Promise<boolean> {
-  const { promise, resolve } = withResolvers<boolean>();
+  const { promise, resolve } = Promise.withResolvers<boolean>();
   const removeListener = onAbort(signal, () => resolve(false));
   void event.then(() => resolve(true));
   return withDeadline(promise, timeoutMs, false).finally(removeListener);

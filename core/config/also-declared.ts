@@ -6,7 +6,6 @@ import {
   toDestination,
   toDestinationKey,
 } from "../destination/destination.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { canAutoCreate } from "./auto-create.ts";
 import type { BrokerConfig } from "./broker-config.ts";
@@ -28,7 +27,7 @@ export function withAlsoDeclared(
     };
   }
   // One entry for each set of brokers keeps the configuration of a large network small.
-  const groups = groupBy(listDeclared(config), (key) => JSON.stringify(findDeclarers(key)));
+  const groups = Map.groupBy(listDeclared(config), (key) => JSON.stringify(findDeclarers(key)));
   const alsoDeclared = [...groups.values()]
     .map((destinations) => ({ ...findDeclarers(destinations[0] as DestinationKey), destinations }))
     .filter(({ brokers }) => brokers.length > 0);

@@ -6,7 +6,6 @@
 // bridges drop its message as an echo. Otherwise the bridges that share a target claim each message
 // in one store, which costs a write.
 
-import { groupBy } from "../group-by.ts";
 import { toTrailMark } from "../message/bridge-trail.ts";
 import type { Hash } from "../message/message.ts";
 
@@ -58,7 +57,7 @@ export function planMeshes(bridges: readonly MeshBridge[]): MeshPlan {
       for (const bridge of mesh) plan.coveredTopics.set(bridge.name, listCovered(bridge, mesh));
       continue;
     }
-    for (const group of groupBy(mesh, ({ target }) => target.address).values()) {
+    for (const group of Map.groupBy(mesh, ({ target }) => target.address).values()) {
       const names = group.map(({ name }) => name);
       if (names.length < 2) continue;
       plan.sharedTargets.push(names);

@@ -6,7 +6,6 @@ import { isWithinFilters } from "../destination/overlap.ts";
 import { isVerifyDestination } from "../destination/verify.ts";
 import { mayWithhold } from "../destination/virtual.ts";
 import { formatNames } from "../format-names.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { getDeadLetterDestination } from "../policy/dead-letters.ts";
 import { isDeadLetterDestination, resolvePolicy } from "../policy/policy.ts";
@@ -65,7 +64,7 @@ export function findCoverageGaps(
       )
       .map((gap) => ({ ...gap, filter })),
   );
-  return [...groupBy(findings, ({ text }) => text)]
+  return [...Map.groupBy(findings, ({ text }) => text)]
     .map(([text, found]) => ({
       text: `${formatNames(omitMatched(found.map(({ filter }) => filter)))}: ${text}.`,
       isByDesign: found.every(({ isByDesign }) => isByDesign),

@@ -1,5 +1,4 @@
 import { type Destination, toDestinationKey } from "../destination/destination.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { resolvePolicy } from "../policy/policy.ts";
 import type { BrokerConfig } from "./broker-config.ts";
@@ -124,7 +123,7 @@ function explainMissingPreference(config: BrokerConfig, queue: Destination): str
 }
 
 function groupEqual<T>(items: readonly T[], getKey: (item: T) => unknown): [T, ...T[]][] {
-  return [...groupBy(items, (item) => JSON.stringify(getKey(item))).values()] as [T, ...T[]][];
+  return [...Map.groupBy(items, (item) => JSON.stringify(getKey(item))).values()] as [T, ...T[]][];
 }
 
 function formatQueues(keys: readonly string[]): string {

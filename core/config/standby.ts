@@ -1,5 +1,4 @@
 import type { Destination, DestinationKey } from "../destination/destination.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { resolvePolicy, type StandbyPolicy, type StoredPolicy } from "../policy/policy.ts";
 import { type DeclaredConsumer, isPlainConsumer } from "./declared-consumer.ts";
@@ -43,7 +42,7 @@ export function listPrimaries(brokers: readonly BrokerPolicies[]): readonly Prim
 export function describeConsumers(
   consumers: readonly DeclaredConsumer[],
 ): Pick<PrimaryConfig, "declaredConsumers" | "receiptSenders"> {
-  const groups = [...groupBy(consumers, ({ destination }) => destination as DestinationKey)];
+  const groups = [...Map.groupBy(consumers, ({ destination }) => destination as DestinationKey)];
   const receiptSenders = groups
     .filter(([, entries]) => !entries.some(isPlainConsumer))
     .map(([key]) => key);

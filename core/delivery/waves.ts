@@ -1,4 +1,3 @@
-import { groupBy } from "../group-by.ts";
 import { invariant } from "../invariant.ts";
 
 /** An item with a FIFO message group. An item without one is independent of all others. */
@@ -39,7 +38,7 @@ export async function processInWaves<T extends Grouped, R>(
   { blocksGroup, onBlocked, hasTimeLeft, onOutOfTime, processRun }: WaveOptions<T, R>,
 ): Promise<readonly R[]> {
   const results = new Map<T, R>();
-  let groups = [...groupBy(items, ({ group }, index) => group ?? index).values()];
+  let groups = [...Map.groupBy(items, ({ group }, index) => group ?? index).values()];
   let mayTryRun = true;
 
   /** Returns false if no item was processed. */

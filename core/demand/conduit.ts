@@ -1,6 +1,5 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
 import type { DestinationKind } from "../destination/destination.ts";
-import { groupBy } from "../group-by.ts";
 import type { DemandGroup } from "./demand.ts";
 import { parseOwnSelector } from "./publish.ts";
 import { compareByRoute } from "./remote.ts";
@@ -72,7 +71,7 @@ type LinkShare = Pick<DemandGroup, "priority" | "selectors"> & { readonly weight
 /** Merges a link's folded groups by priority and selectors. Sorts by descending priority. */
 export function computeLinkShares(folded: readonly DemandGroup[]): readonly LinkShare[] {
   const counted = folded.filter(({ count }) => count > 0);
-  const equivalentGroups = groupBy(counted, ({ priority, selectors }) =>
+  const equivalentGroups = Map.groupBy(counted, ({ priority, selectors }) =>
     JSON.stringify([priority, selectors]),
   );
   const shares = [...equivalentGroups.values()].map((groups) => {

@@ -2,7 +2,6 @@ import type { NetworkConnector } from "../config/broker-config.ts";
 import { getConnectorFilter, isPermitted } from "../config/connector-filter.ts";
 import type { Destination, DestinationKind } from "../destination/destination.ts";
 import { isFifo } from "../destination/fifo.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId, LinkId } from "../ids.ts";
 import { type DemandUse, foldDemand } from "./conduit.ts";
 import type { DemandGroup } from "./demand.ts";
@@ -52,7 +51,7 @@ export function computeLinkDemand(
   );
   const demands = permitted.flatMap((source) => collectDemand(self, destination, source));
   const kept = suppressDuplicates(demands, destination.kind);
-  const byConnector = groupBy(kept, ({ connector }) => connector);
+  const byConnector = Map.groupBy(kept, ({ connector }) => connector);
   const demandByLink = new Map<LinkId, readonly DemandGroup[]>();
   for (const [connector, linkDemands] of byConnector) {
     const groups = linkDemands.map(({ group }) => group);
@@ -140,7 +139,9 @@ export function suppressDuplicates(
   }
   const isWinner = ({ connector, group }: LinkDemand): boolean =>
     winners.get(getConsumersKey(group, kind)) === connector.link;
-  const winning = groupBy(demands.filter(isWinner), ({ group }) => getConsumersKey(group, kind));
+  const winning = Map.groupBy(demands.filter(isWinner), ({ group }) =>
+    getConsumersKey(group, kind),
+  );
   const isCoveredByWinner = ({ group }: LinkDemand): boolean => {
     const { group: groupId } = group;
     const covered = (winning.get(getConsumersKey(group, kind)) ?? []).map((winner) => winner.group);

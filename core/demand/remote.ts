@@ -1,5 +1,4 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import type { DemandGroup } from "./demand.ts";
 import { ignoresVirtualDemand } from "./virtual.ts";
@@ -53,7 +52,7 @@ const maxPathsPerGroup = 64;
 
 /** Limits the paths per consumer group, because their number explodes in a dense mesh. */
 export function keepShortestPaths(groups: readonly DemandGroup[]): DemandGroup[] {
-  const byGroup = groupBy(groups, ({ origin, group: groupId }) => `${origin}|${groupId}`);
+  const byGroup = Map.groupBy(groups, ({ origin, group: groupId }) => `${origin}|${groupId}`);
   return [...byGroup.values()].flatMap((paths) =>
     paths.toSorted(compareByRoute).slice(0, maxPathsPerGroup),
   );

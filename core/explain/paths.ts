@@ -1,5 +1,4 @@
 import { canForward } from "../config/connector-filter.ts";
-import { groupBy } from "../group-by.ts";
 import type { BrokerId } from "../ids.ts";
 import { type FlowQuestion, getLinkFacts, type Path } from "./facts.ts";
 
@@ -13,7 +12,7 @@ export function listPaths(
   width: number,
 ): ReadonlyMap<BrokerId, readonly Path[]> {
   const { from, connectors, message } = question;
-  const outgoing = groupBy(connectors, (connector) => connector.from);
+  const outgoing = Map.groupBy(connectors, (connector) => connector.from);
   const closed = new Set(
     connectors.filter(
       (connector) =>
@@ -33,8 +32,8 @@ export function listPaths(
   const paths: Path[] = [];
   for (let longest: Path[] = [[]]; longest.length > 0;) {
     paths.push(...longest);
-    const byEnd = groupBy(longest.flatMap(extend).sort(byClosedLinks), getEnd);
+    const byEnd = Map.groupBy(longest.flatMap(extend).sort(byClosedLinks), getEnd);
     longest = [...byEnd.values()].flatMap((alternatives) => alternatives.slice(0, width));
   }
-  return groupBy(paths.sort(byClosedLinks), getEnd);
+  return Map.groupBy(paths.sort(byClosedLinks), getEnd);
 }

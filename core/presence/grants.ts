@@ -4,7 +4,6 @@ import {
   toDestinationKey,
 } from "../destination/destination.ts";
 import { getCoveringPattern } from "../destination/grant-name.ts";
-import { groupBy } from "../group-by.ts";
 import { connectionId } from "../ids.ts";
 import { shell } from "../shell-command.ts";
 import { buildClientPresence } from "./consumers.ts";
@@ -20,7 +19,10 @@ export function getGrantsByQueue(
 ): ReadonlyMap<string, DestinationKey> {
   const presences = buildClientPresence(state, 0);
   const grants = new Map<string, DestinationKey>();
-  for (const [queue, parts] of groupBy(presences, (each) => each.ownQueue ?? each.destination)) {
+  for (const [queue, parts] of Map.groupBy(
+    presences,
+    (each) => each.ownQueue ?? each.destination,
+  )) {
     const keys = [...new Set(parts.map(({ destination }) => destination))];
     const destinations = keys.map((key) => toDestination(key));
     grants.set(queue, toDestinationKey(destinations.reduce(getCoveringPattern)));

@@ -1,4 +1,3 @@
-import { groupBy } from "../group-by.ts";
 import type { PolicyValues } from "../policy/policy.ts";
 import type { Candidate } from "./view.ts";
 
@@ -18,7 +17,7 @@ export function groupByPriority(
   const ranked = ranking.useConsumerPriority
     ? candidates.toSorted((a, b) => b.priority - a.priority)
     : candidates;
-  return [...groupBy(ranked, (candidate) => getLevelKey(candidate, ranking)).values()];
+  return [...Map.groupBy(ranked, (candidate) => getLevelKey(candidate, ranking)).values()];
 }
 
 /** With `strictOrderDispatch`, each candidate has its own level and so shares with no other. */

@@ -1,5 +1,4 @@
 import type { NetworkConnector } from "../config/broker-config.ts";
-import { groupBy } from "../group-by.ts";
 import type { LinkId } from "../ids.ts";
 import type { Message } from "../message/message.ts";
 import { evaluateForward, evaluatePromotedForward, type ForwardDecision } from "./forward.ts";
@@ -204,7 +203,7 @@ export function keepLeastRecentlyVisited(
   { brokerPath }: Pick<Message, "brokerPath">,
   connectors: readonly NetworkConnector[],
 ): readonly Candidate[] {
-  const byLastVisit = groupBy(candidates, (candidate) => {
+  const byLastVisit = Map.groupBy(candidates, (candidate) => {
     const connector = connectors.find(
       ({ link }) => candidate.to === "link" && link === candidate.link,
     );

@@ -1,4 +1,3 @@
-import { groupBy } from "../group-by.ts";
 import type { Stay } from "./selection.ts";
 import { getStayTimestamp } from "./stay.ts";
 
@@ -9,7 +8,7 @@ import { getStayTimestamp } from "./stay.ts";
 
 /** Orders each sequence by position, and interleaves the sequences by timestamp. */
 export function orderGroups<S extends Stay>(stays: readonly S[]): S[] {
-  const timed = [...groupBy(stays, getSequence).values()].flatMap((sequence) => {
+  const timed = [...Map.groupBy(stays, getSequence).values()].flatMap((sequence) => {
     let time = Number.NEGATIVE_INFINITY;
     return sequence.sort(comparePositions).map((stay) => {
       time = Math.max(time, getStayTimestamp(stay.name));

@@ -1,6 +1,5 @@
 import { type DestinationKey, toDestinationKey } from "../destination/destination.ts";
 import { isFifo } from "../destination/fifo.ts";
-import { groupBy } from "../group-by.ts";
 import { getMessageGroup } from "../message/formats/group.ts";
 import type { Hash } from "../message/message.ts";
 import { countUtf8Bytes } from "../message/wire/text.ts";
@@ -57,7 +56,7 @@ export function groupByPage(entries: readonly ReceivedEntry[]): PageEntries[] {
       add(toDestinationKey(destination), getPageNumber(timestamp), received);
       continue;
     }
-    const byPage = groupBy(entry.stays, (stay) => getPageNumber(getStayTimestamp(stay)));
+    const byPage = Map.groupBy(entry.stays, (stay) => getPageNumber(getStayTimestamp(stay)));
     for (const [page, stays] of byPage)
       add(entry.destination, page, { ...received, entry: { ...entry, stays } });
   }
@@ -165,7 +164,7 @@ export function addCopies(previous: Copies, added: Copies): Page["copies"] {
 /** Groups the names of moved events' copies by the name without its subscription's tag. */
 function groupMovedStays(copies: Copies): ReadonlyMap<StayName, readonly StayName[]> {
   const moved = copies.map(([stay]) => stay).filter((stay) => findStayTag(stay) !== undefined);
-  return groupBy(moved, getEventStay);
+  return Map.groupBy(moved, getEventStay);
 }
 
 /** Whether a copy of a `PageUpdate` is a renewal. It has no effect unless the page has the stay. */

@@ -1,4 +1,3 @@
-import { groupBy } from "../../core/group-by.ts";
 import type { TransferOutcome } from "../../core/jms-bridge/batch/outcome.ts";
 import type { RetryResult } from "../../core/jms-bridge/batch/retry.ts";
 import type { BridgeStatus } from "../../core/jms-bridge/management/commands.ts";
@@ -54,7 +53,7 @@ export function createTransferObserver({ log, count, logsEachMessage }: Sinks): 
       const lines = outcomes.map(toLoggedTransfer);
       for (const outcome of logsEachMessage ? lines : mergeSuccessLines(lines))
         log(getLogLevel(outcome), outcome.verdict, { bridge, ...outcome });
-      for (const [verdict, { length }] of groupBy(lines, (line) => line.verdict))
+      for (const [verdict, { length }] of Map.groupBy(lines, (line) => line.verdict))
         count(verdict, `bridge ${bridge}`, length);
       const echoes = outcomes.filter(({ reason }) => reason === "echo").length;
       if (echoes > 0) count("echo", `bridge ${bridge}`, echoes);

@@ -1,5 +1,4 @@
 import { toBatches } from "../../core/batches.ts";
-import { groupBy } from "../../core/group-by.ts";
 
 /** The fields of a log line about one message. */
 interface MessageLine {
@@ -22,7 +21,7 @@ const maxIdsPerLine = 50;
  * a line each.
  */
 export function mergeSuccessLines<L extends MessageLine>(lines: readonly L[]): MergedLine<L>[] {
-  const groups = groupBy(lines, (line, index) =>
+  const groups = Map.groupBy(lines, (line, index) =>
     isPlainSuccess(line) ? JSON.stringify(omitIds(line)) : index,
   );
   return [...groups.values()].flatMap((group) =>

@@ -2,7 +2,6 @@ import { sha256 } from "../../aws/crypto/keys.ts";
 import { gatewayFields } from "../../client/internal.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
 import { toDestinationKey } from "../../core/destination/destination.ts";
-import { groupBy } from "../../core/group-by.ts";
 import type { Message } from "../../core/message/message.ts";
 import { RecentMap } from "../../core/recent.ts";
 import type { HeldMessage } from "./consuming/held-message.ts";
@@ -85,7 +84,7 @@ export class CopiedIds {
     outputs: readonly Outgoing[],
   ): Outgoing[] {
     const identities = new Map<string | undefined, string>();
-    for (const [id, sources] of groupBy(inputs, ({ message }) => readReceivedId(message)))
+    for (const [id, sources] of Map.groupBy(inputs, ({ message }) => readReceivedId(message)))
       if (id !== undefined)
         identities.set(id, hash(sources.map((held) => identify(clientID, held)).sort()));
     const positions = new Map<string, number>();

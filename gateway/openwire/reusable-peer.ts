@@ -1,4 +1,3 @@
-import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Peer } from "../server/protocol.ts";
 
 /**
@@ -10,8 +9,8 @@ export class ReusablePeer {
   readonly #resumeReading: () => void;
   #pauses: (() => boolean)[] = [];
   #writableListeners: (() => void)[] = [];
-  #closed = withResolvers<void>();
-  #hungUp = withResolvers<void>();
+  #closed = Promise.withResolvers<void>();
+  #hungUp = Promise.withResolvers<void>();
 
   constructor(peer: Peer) {
     this.#peer = peer;
@@ -29,8 +28,8 @@ export class ReusablePeer {
   next(): Peer {
     const peer = this.#peer;
     this.#closed.resolve();
-    this.#closed = withResolvers<void>();
-    this.#hungUp = withResolvers<void>();
+    this.#closed = Promise.withResolvers<void>();
+    this.#hungUp = Promise.withResolvers<void>();
     this.#pauses = [];
     this.#writableListeners = [];
     const own: Partial<Peer> = {

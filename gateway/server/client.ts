@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
 import { describeFailure } from "../../core/error-text.ts";
 import { maxReportedLength } from "../../core/presence/activity.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Budget } from "../budget.ts";
 import { Refusal } from "../errors.ts";
 import type { GatewayLimits } from "../limits.ts";
@@ -63,7 +62,7 @@ export class Client implements Peer {
     this.#resumeReading = this.pauseReadingWhile(() => this.#isLoggingIn || this.#awaited.size > 0);
     this.#setDeadline("handshakeTimeoutMs", "the client sent no open frame");
     // A protocol can read `closed` while it accepts the socket.
-    const served = withResolvers<void>();
+    const served = Promise.withResolvers<void>();
     this.closed = served.promise;
     this.#wire = options.protocol.accept(this);
     served.resolve(this.#serve());

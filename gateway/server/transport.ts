@@ -1,6 +1,5 @@
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import type { Budget } from "../budget.ts";
 import type { Wire } from "./protocol.ts";
 import { ReadAhead } from "./read-ahead.ts";
@@ -21,7 +20,7 @@ export class Transport {
   readonly #socket: Socket;
   readonly #writableListeners = new Set<() => void>();
   readonly #pauses: (() => boolean)[] = [];
-  readonly #hangUp = withResolvers<void>();
+  readonly #hangUp = Promise.withResolvers<void>();
   #unwritten: Buffer[] = [];
   #unwrittenBytes = 0;
   #isCongested = false;

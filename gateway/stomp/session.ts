@@ -1,5 +1,4 @@
 import { toDestinationKey } from "../../core/destination/destination.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { Refusal, toRefusal } from "../errors.ts";
 import { OversizedTransaction } from "../jms/commit-failures.ts";
 import type { Outcome } from "../jms/consuming/outcomes.ts";
@@ -248,7 +247,7 @@ function serveBrowser(scope: StompScope, request: SubscribeRequest): Subscriber 
   const { peer, connection, version, destinations } = scope;
   const { id, destination, ackMode, transformation } = request;
   const ack = version === "1.2" && ackMode !== "auto" ? browsedAckId : undefined;
-  const opening = withResolvers<void>();
+  const opening = Promise.withResolvers<void>();
   let isDelivering = false;
 
   const browser = connection.browse(request, {

@@ -1,6 +1,5 @@
 import type { Destination } from "../../core/destination/destination.ts";
 import type { Message } from "../../core/message/message.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { Refusal, toRefusal } from "../errors.ts";
 import type { Consumer, ConsumerSink } from "../jms/consumer.ts";
 import type { HeldMessage } from "../jms/consuming/held-message.ts";
@@ -24,7 +23,7 @@ export class Subscription implements Subscriber, ConsumerSink {
   readonly #scope: StompScope;
   readonly #request: SubscribeRequest;
   readonly #consumer: Consumer;
-  readonly #opening = withResolvers<void>();
+  readonly #opening = Promise.withResolvers<void>();
   /** By the id that acknowledges each, in order of delivery. */
   readonly #deliveries = new Map<string, Delivery>();
   #pendingCount = 0;

@@ -2,7 +2,6 @@ import type { ITopic } from "aws-cdk-lib/aws-sns";
 import type { IQueue } from "aws-cdk-lib/aws-sqs";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { getBridgeRoleName } from "../../core/destination/physical-name.ts";
-import { groupBy } from "../../core/group-by.ts";
 import { getSendPermission, resolveBridgeTarget } from "../bridge/broker-bridge.ts";
 import type { Topology } from "../config/topology.ts";
 import { allowRoles } from "../iam/policies.ts";
@@ -26,7 +25,7 @@ export function allowCrossAccountBridges(targets: BridgeTargets, topology: Topol
       target.broker === config.broker &&
       getAddresses(owner).location.account !== local.location.account,
   );
-  const bridgesByTargetArn = groupBy(
+  const bridgesByTargetArn = Map.groupBy(
     crossAccountBridges,
     (bridge) => resolveBridgeTarget(topology, bridge).arn,
   );

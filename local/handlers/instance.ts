@@ -2,7 +2,6 @@ import { createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
 import { pathToFileURL } from "node:url";
 import { Worker } from "node:worker_threads";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import type { RecordReport } from "../activity/deliveries.ts";
 import type { InvocationContext } from "../lambda/invocation.ts";
 import type { Observation } from "./call-observer.ts";
@@ -39,7 +38,7 @@ export class HandlerInstance {
   reports: RecordReport[] = [];
   readonly #timeoutSeconds: number;
   readonly #worker: Worker;
-  #reply = withResolvers<WorkerReply>();
+  #reply = Promise.withResolvers<WorkerReply>();
 
   constructor(options: InstanceOptions) {
     const { env, sources, allowedHosts } = options;
@@ -95,7 +94,7 @@ export class HandlerInstance {
     traceHeader: string,
   ): Promise<unknown> {
     const remainingMs = getRemainingTimeInMillis();
-    this.#reply = withResolvers();
+    this.#reply = Promise.withResolvers();
     this.#worker.postMessage({ event, context, traceHeader, endsAt: Date.now() + remainingMs });
     const reply = await this.#waitForReply(remainingMs, this.#timeoutSeconds);
     if ("error" in reply) throw reply.error;

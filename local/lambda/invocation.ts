@@ -1,6 +1,5 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
-import { withResolvers } from "../../core/with-resolvers.ts";
 
 export interface InvocationContext {
   readonly functionName: string;
@@ -25,7 +24,7 @@ export async function invokeWithTimeout<T>(
 ): Promise<T> {
   const durationMs = 1_000 * definition.timeoutSeconds;
   const endsAt = Date.now() + durationMs;
-  const { promise: timeout, reject } = withResolvers<never>();
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
   const expire = () =>
     reject(new Error(`${definition.name} timed out after ${definition.timeoutSeconds} seconds`));
   const timer = setTimeout(expire, durationMs).unref();

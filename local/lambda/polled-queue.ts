@@ -1,7 +1,6 @@
 import { Agent, type IncomingMessage, request } from "node:http";
 import { json } from "node:stream/consumers";
 import { buildQueueUrl } from "../../core/destination/location.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 
 /** A message in the SQS JSON protocol. Binary values are base64, as in Lambda events. */
 export interface PolledMessage {
@@ -65,7 +64,7 @@ export function createPolledQueue(endpoint: string, queueArn: string): PolledQue
       "x-amz-target": `AmazonSQS.${action}`,
       "content-length": Buffer.byteLength(body),
     };
-    const { promise: responded, resolve, reject } = withResolvers<IncomingMessage>();
+    const { promise: responded, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     request(
       { ...connection, headers: { ...headers, ...actionHeaders }, ...(signal && { signal }) },
       resolve,

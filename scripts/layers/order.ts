@@ -84,7 +84,6 @@ export const roots: readonly Root[] = [
       "core/config",
       "core/destination",
       "core/batches.ts",
-      "core/group-by.ts",
       "core/shell-command.ts",
     ],
     layers: {

@@ -18,7 +18,6 @@ import {
 import { getBrokerConfig } from "../../core/config/network.ts";
 import { redeliverySchema } from "../../core/config/schema/redelivery.ts";
 import { brokerId } from "../../core/ids.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { aNetwork, parseValidNetwork } from "../core/config/parse.ts";
 import { sha256 } from "../support/hash.ts";
 import { createMemoryBodies } from "../support/memory/bodies.ts";
@@ -97,7 +96,7 @@ describe("a large message", () => {
       ...aLargeRecord("a1"),
       messageId: `m${n}`,
     }));
-    const gate = withResolvers<void>();
+    const gate = Promise.withResolvers<void>();
     const handler = vi.fn(() => gate.promise);
     const response = consume(records, handler);
     await new Promise(setImmediate);
@@ -247,7 +246,7 @@ describe("the last receive that a redelivery policy permits", () => {
 
   test("sends no report for a handler that fails after the function has responded", async () => {
     send.mockResolvedValueOnce(redriveTo(exhaustedArn));
-    const slow = withResolvers<void>();
+    const slow = Promise.withResolvers<void>();
     let running: Promise<void> | undefined;
     const run = (event: WorkerEvent) => {
       running = event.consume(() => slow.promise);
@@ -318,7 +317,7 @@ test("fails the invocation when the handler of an SNS event throws", async () =>
 });
 
 test("acknowledges the finished messages when the function is about to time out", async () => {
-  const slow = withResolvers<void>();
+  const slow = Promise.withResolvers<void>();
   const handler = vi.fn<Handler>(({ text }) => text === "a2" && slow.promise);
   let running: Promise<void> | undefined;
   const run = (event: WorkerEvent) => {

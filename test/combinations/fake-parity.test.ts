@@ -1,7 +1,6 @@
 // The calls whose answer depends on a broker. `test/local/fake-parity.test.ts` has the client's own checks.
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type Client, connect, type SpanMqErrorCode, transact } from "../../client/index.ts";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { createFakeConnection } from "../../local/fake/connection.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
 import { prepareNetwork } from "./enforced-account.ts";
@@ -39,7 +38,7 @@ const selector = "a = 1";
 const whileClosing =
   (step: Step): Step =>
   async (c) => {
-    const { promise, resolve } = withResolvers<unknown>();
+    const { promise, resolve } = Promise.withResolvers<unknown>();
     await c.consume("q", async () => {
       void c.close();
       await new Promise((next) => setImmediate(next));

@@ -27,7 +27,6 @@ import { Bucket } from "aws-cdk-lib/aws-s3";
 import { Queue } from "aws-cdk-lib/aws-sqs";
 import type { SQSEvent } from "aws-lambda";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { withResolvers } from "../../core/with-resolvers.ts";
 import { createDrill, type Drill } from "../../local/drills/drill.ts";
 import { outageServices } from "../../local/drills/outages.ts";
 import type { Environment } from "../../local/lambda/functions.ts";
@@ -145,7 +144,11 @@ test("delivers what SNS published to a failed region only after the restore", as
 });
 
 test("cuts off a running function, starts no other, and redelivers after the restore", async () => {
-  const [started, mayCall, called] = [withResolvers(), withResolvers(), withResolvers()];
+  const [started, mayCall, called] = [
+    Promise.withResolvers(),
+    Promise.withResolvers(),
+    Promise.withResolvers(),
+  ];
   const bodies: string[] = [];
   onEvent = async ({ Records }, environment) => {
     bodies.push(...Records.map(({ body }) => body));
@@ -171,7 +174,7 @@ test("cuts off a running function, starts no other, and redelivers after the res
 });
 
 test("stops while a function waits for a call that hangs", async () => {
-  const started = withResolvers();
+  const started = Promise.withResolvers();
   const ended = vi.fn();
   onEvent = async () => {
     drill.fail("eu", { mode: "hang" });

@@ -23,7 +23,6 @@ import { type ConsumedContext, decodeConsumed } from "../../../core/message/deco
 import { isRedriven, withDeadLetterReason } from "../../../core/message/formats/dead-letter.ts";
 import { readPointer } from "../../../core/message/formats/pointer.ts";
 import type { Message, TransportRecord } from "../../../core/message/message.ts";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { toBridgeMessage } from "./convert.ts";
 
 export interface ReaderOptions {
@@ -78,7 +77,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
   /** Maps each message to its queue's URL. */
   readonly #unacknowledged = new Map<InFlightMessage, string>();
   #hasFailed = false;
-  #pollEnded = withResolvers<void>();
+  #pollEnded = Promise.withResolvers<void>();
   #lastProblem: Error | undefined;
   #closing: Promise<void> | undefined;
 
@@ -114,7 +113,7 @@ export class QueueReader implements SourceConnection<QueueDelivery> {
   ): Promise<readonly QueueDelivery[]> {
     const { signal } = this.#stopping;
     if (this.#buffer.length === 0 && !signal.aborted) {
-      this.#pollEnded = withResolvers();
+      this.#pollEnded = Promise.withResolvers();
       for (const queue of this.#queues) this.#startPolls(queue, maxMessages);
       await this.#pollEnded.promise;
     }

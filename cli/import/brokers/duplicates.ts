@@ -1,4 +1,3 @@
-import { groupBy } from "../../../core/group-by.ts";
 import { shell } from "../../../core/shell-command.ts";
 import type { Draft, DraftBroker } from "../draft/draft.ts";
 import type { Link } from "./directions.ts";
@@ -18,7 +17,7 @@ export function warnOfDuplicateBrokers(draft: Draft): string[] {
 }
 
 function warnOfSharedNames(imported: readonly DraftBroker[]): string[] {
-  return [...groupBy(imported, ({ writtenName }) => writtenName)]
+  return [...Map.groupBy(imported, ({ writtenName }) => writtenName)]
     .filter(([writtenName, brokers]) => writtenName !== undefined && brokers.length > 1)
     .map(
       ([, brokers]) =>

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../core/group-by.ts";
 import { shell } from "../../../core/shell-command.ts";
 import type { Draft, DraftBroker } from "../draft/draft.ts";
 import { readAttribute, type XmlElement } from "../xml/xml.ts";
@@ -52,7 +51,7 @@ export function suggestGateways({ report }: Draft, broker: DraftBroker): string[
     report.add(element, "changed", `${protocol} clients connect to a gateway, on port ${port}`);
     if (asksForClientCertificates(element)) report.add(element, "unsupported", certificateAdvice);
   }
-  return [...groupBy(served, ({ isSecure }) => isSecure)].map(([isSecure, transports]) =>
+  return [...Map.groupBy(served, ({ isSecure }) => isSecure)].map(([isSecure, transports]) =>
     [
       shell`spanmq gateway --broker ${broker.name}`,
       ...transports.map(({ protocol, port }) => `${protocols[protocol].flag} ${port}`),

@@ -2,7 +2,6 @@ import type { DeliverySendResult } from "../../delivery/progress.ts";
 import { getFailureReason } from "../../delivery/rejection.ts";
 import { type DestinationKey, toDestinationKey } from "../../destination/destination.ts";
 import type { FlowCause } from "../../explain/cause.ts";
-import { groupBy } from "../../group-by.ts";
 import type { Arrival } from "../../message/decode/arrival.ts";
 import { countOverflow } from "../../message/encode/attribute-layout.ts";
 import type { SendResult } from "../../ports/send.ts";
@@ -161,7 +160,7 @@ function toFanOutSteps(result: MessageDeliveryResult, parts: readonly FanOutPart
         : toFailedSendStep(delivery, sendResult);
     return { ...step, target: getTargetName(target), ...getAuditFlags(result) };
   });
-  const identical = [...groupBy(steps, (step) => JSON.stringify(step)).values()];
+  const identical = [...Map.groupBy(steps, (step) => JSON.stringify(step)).values()];
   return identical.flatMap(([step, ...repeats]) =>
     step ? [{ ...step, ...(repeats.length > 0 && { targets: 1 + repeats.length }) }] : [],
   );

@@ -1,7 +1,6 @@
 import { mapSelected } from "../../delivery/map-selected.ts";
 import { pairWithResults } from "../../delivery/pair-results.ts";
 import type { DeliverySendResult } from "../../delivery/progress.ts";
-import { groupBy } from "../../group-by.ts";
 import type { BrokerRecord } from "../../model/records.ts";
 import type { Counters, ViewReader } from "../../model/state-store.ts";
 import type { MessageSender, SendResult } from "../../ports/send.ts";
@@ -111,7 +110,7 @@ export async function countSetAside(
     return isCounted ? getBacklogCounterName(queue) : undefined;
   });
   const failures = new Map<string | undefined, SendResult>();
-  for (const [name, { length }] of groupBy(counterNames, (counterName) => counterName)) {
+  for (const [name, { length }] of Map.groupBy(counterNames, (counterName) => counterName)) {
     if (name === undefined) continue;
     await counters.add(name, length).catch((error: unknown) => {
       const why = `Could not update the counter ${name}: ${error}`;

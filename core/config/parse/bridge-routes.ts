@@ -1,5 +1,4 @@
 import type { Destination } from "../../destination/destination.ts";
-import { groupBy } from "../../group-by.ts";
 import type { BrokerId } from "../../ids.ts";
 import { getBrokerEndId } from "../../message/bridge-trail.ts";
 import {
@@ -46,7 +45,7 @@ export function planBridgeRoutes(
     const sharing = routes.filter(
       ({ bridge }) => names.includes(bridge.name) && !linkedTopics.keepOrigin.has(bridge.name),
     );
-    for (const [id, group] of groupBy(sharing, (route) => getClaimedTargetId(network, route))) {
+    for (const [id, group] of Map.groupBy(sharing, (route) => getClaimedTargetId(network, route))) {
       const { target, owner } = (group[0] as Route).bridge;
       // The bridges depend on the target's broker anyway, so its table adds no point of failure.
       const sharedTarget = { id, broker: target.broker ?? owner };
@@ -175,7 +174,7 @@ function getLinkReach(
   const usable = connectors.filter(
     (connector) => connector.autoStart && !connector.removed && canForward(connector, destination),
   );
-  const outgoing = groupBy(usable, ({ from }) => from);
+  const outgoing = Map.groupBy(usable, ({ from }) => from);
   return new Map(brokers.map((broker) => [broker, findReached(broker, outgoing)]));
 }
 

@@ -1,6 +1,5 @@
 import { parseDestination, toDestinationKey } from "../../destination/destination.ts";
 import { getDurableId } from "../../destination/durable-queue.ts";
-import { groupBy } from "../../group-by.ts";
 import type { KeyPath } from "../schema/network.ts";
 import type { ConfigFault } from "./fault.ts";
 import { asString, listKeys, readArray, readKey, readPath, readString } from "./raw-input.ts";
@@ -45,7 +44,7 @@ interface Entry {
 }
 
 function findRepeats(entries: readonly Entry[], must: string): ConfigFault[] {
-  return [...groupBy(entries, ({ key }) => key)]
+  return [...Map.groupBy(entries, ({ key }) => key)]
     .flatMap(([key, group]) => (key === undefined ? [] : group.slice(1)))
     .map(({ path, value }) => ({ fault: "invalid", path, value, must }));
 }

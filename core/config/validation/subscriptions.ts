@@ -10,7 +10,6 @@ import {
   type NetworkSubscription,
   withoutSubscriptions,
 } from "../../destination/virtual.ts";
-import { groupBy } from "../../group-by.ts";
 import { resolvePolicy, type StandbyPolicy } from "../../policy/policy.ts";
 import { canForward } from "../connector-filter.ts";
 import type { BridgeEnd } from "../jms-bridge.ts";
@@ -42,7 +41,7 @@ export function validateSubscriptions(file: NetworkFile, network: Network): Conf
   const taken = findTakenNames(file);
   if (taken.length > 0) return taken;
   const subscriptions = listSubscriptions(network.brokers[0] ?? {});
-  for (const [topic, { length }] of groupBy(subscriptions, ({ topic }) => topic.name)) {
+  for (const [topic, { length }] of Map.groupBy(subscriptions, ({ topic }) => topic.name)) {
     const limit = `must have at most ${maxPerTopic} entries for one topic, but ${topic} has ${length}`;
     if (length > maxPerTopic)
       return [invalidValue(["subscriptions"], file.subscriptions, `${limit}; split the topic`)];
@@ -139,7 +138,7 @@ function findLinkProblem(
   { connectors }: Network,
 ): string | undefined {
   const links = connectors.filter(({ from, removed }) => from === id && !removed);
-  for (const [to, parallel] of groupBy(links, (link) => link.to)) {
+  for (const [to, parallel] of Map.groupBy(links, (link) => link.to)) {
     const [hasTopic, hasQueue] = [topic, queue].map((destination) =>
       parallel.some((link) => canForward(link, destination)),
     );

@@ -1,5 +1,4 @@
 import { encodeId, maxCombinedIdLength } from "../../destination/physical-name.ts";
-import { groupBy } from "../../group-by.ts";
 import { idPattern } from "../../ids.ts";
 import { idRule, type KeyPath } from "../schema/network.ts";
 import { describeDiscovery } from "./discovery-uri.ts";
@@ -29,7 +28,7 @@ function validateNames({ network, brokers }: Outline): ConfigFault[] {
           "two), because it is part of every AWS resource name",
       ),
     ];
-  const byLowerCase = groupBy(brokers, (id) => id.toLowerCase());
+  const byLowerCase = Map.groupBy(brokers, (id) => id.toLowerCase());
   return brokers.flatMap((id) => {
     const path = ["brokers", id];
     if (!idPattern.test(id)) return [invalidValue(path, id, idRule + suggestId(id))];

@@ -13,7 +13,6 @@ import {
   type VirtualConfig,
   type VirtualTopicRule,
 } from "../../destination/virtual.ts";
-import { groupBy } from "../../group-by.ts";
 import type { BrokerId } from "../../ids.ts";
 import { canForward } from "../connector-filter.ts";
 import type { BrokerDefinition, Network } from "../network.ts";
@@ -120,7 +119,7 @@ function createStepCheck({
   connectors,
   jmsBridges,
 }: Network): (from: Composite, step: Step) => boolean {
-  const owners = groupBy(
+  const owners = Map.groupBy(
     brokers.flatMap(({ id, virtualDestinations = [] }) =>
       virtualDestinations.map((rule) => ({ id, rule })),
     ),

@@ -6,7 +6,6 @@ import { splitComposite } from "../../destination/composite.ts";
 import { toDestination, toDestinationKey } from "../../destination/destination.ts";
 import { isFifo } from "../../destination/fifo.ts";
 import { compileFilter, isPattern } from "../../destination/filter.ts";
-import { groupBy } from "../../group-by.ts";
 import { brokerId } from "../../ids.ts";
 import { resolvePolicy, type StoredPolicy } from "../../policy/policy.ts";
 import type { NetworkConnector } from "../broker-config.ts";
@@ -132,15 +131,17 @@ function findLimitedFifoConsumers({
  * declare a duplex connector.
  */
 function findParallelLinks(connectors: readonly NetworkConnector[]): ConfigWarning[] {
-  return [...groupBy(connectors, ({ from, to }) => `${from} ${to}`).values()].flatMap((group) => {
-    const overlapping = group.filter((connector) =>
-      group.some((other) => other !== connector && filtersOverlap(connector, other)),
-    );
-    const [first] = overlapping;
-    if (!first) return [];
-    const links = overlapping.map(({ link }) => link);
-    return [{ warning: "parallel-links", from: first.from, to: first.to, links }];
-  });
+  return [...Map.groupBy(connectors, ({ from, to }) => `${from} ${to}`).values()].flatMap(
+    (group) => {
+      const overlapping = group.filter((connector) =>
+        group.some((other) => other !== connector && filtersOverlap(connector, other)),
+      );
+      const [first] = overlapping;
+      if (!first) return [];
+      const links = overlapping.map(({ link }) => link);
+      return [{ warning: "parallel-links", from: first.from, to: first.to, links }];
+    },
+  );
 }
 
 /** True if the filters of both connectors permit some common destination. */

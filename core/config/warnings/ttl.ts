@@ -1,6 +1,5 @@
 import { splitComposite } from "../../destination/composite.ts";
 import { type Destination, toDestination } from "../../destination/destination.ts";
-import { groupBy } from "../../group-by.ts";
 import type { BrokerId } from "../../ids.ts";
 import type { NetworkConnector } from "../broker-config.ts";
 import { canForward, getConnectorFilter } from "../connector-filter.ts";
@@ -48,7 +47,7 @@ export function findReachableBrokers(
   );
   return findReachable(
     origin,
-    groupBy(edges, ({ from }) => from),
+    Map.groupBy(edges, ({ from }) => from),
   );
 }
 
@@ -78,7 +77,7 @@ function toEdge(connector: NetworkConnector, destination: Destination): Edge | u
 }
 
 function* findBlockedRoutes(edges: readonly Edge[]): Generator<Route> {
-  const outgoing = groupBy(edges, ({ from }) => from);
+  const outgoing = Map.groupBy(edges, ({ from }) => from);
   for (const origin of outgoing.keys()) {
     const reachable = findReachable(origin, outgoing);
     for (const [broker, route] of findShortestRoutes(origin, outgoing))

@@ -1,4 +1,3 @@
-import { withResolvers } from "../../with-resolvers.ts";
 import type { BridgeHost } from "./ports.ts";
 
 /** Lets tasks wait for a condition. Call `notify` after changing the state that it tests. */
@@ -17,7 +16,7 @@ export class Monitor {
   /** Resolves when the condition has become true, or after `timeoutMs`. */
   async waitUntil(condition: () => boolean, timeoutMs?: number): Promise<void> {
     if (condition()) return;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const cancelTimer =
       timeoutMs === undefined ? undefined : this.#host.schedule(timeoutMs, resolve);
     function check(): void {
@@ -51,7 +50,7 @@ export class CallGuard {
   ): Promise<T> {
     if (this.#isAbandoned) throw createAbandonedError();
     const host = this.#host;
-    const { promise, resolve, reject } = withResolvers<T>();
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
     let cancelTimer = host.schedule(timeoutMs, onTimeout);
     let wasExtended = false;
 

@@ -1,4 +1,3 @@
-import { groupBy } from "../../group-by.ts";
 import type { PolicyCondition } from "./attribute-test.ts";
 
 /** One `$or` branch of an SNS filter policy. Each attribute must meet one of its conditions. */
@@ -20,7 +19,7 @@ const maxCombinations = 149;
 
 /** Builds `left OR right`. Alternatives that test the same single attribute are merged. */
 export function combineOr(left: PolicyAlternatives, right: PolicyAlternatives): PolicyAlternatives {
-  const byKey = groupBy([...left.alternatives, ...right.alternatives], (alternative) => {
+  const byKey = Map.groupBy([...left.alternatives, ...right.alternatives], (alternative) => {
     const [key = "", ...others] = Object.keys(alternative);
     // An alternative with several attributes is its own map key, so it is never merged.
     return others.length === 0 ? key : alternative;

@@ -6,7 +6,6 @@ import {
   toDestination,
   toDestinationKey,
 } from "../../destination/destination.ts";
-import { groupBy } from "../../group-by.ts";
 import type { Hash } from "../../message/message.ts";
 import type { JournalSender } from "../../ports/journal.ts";
 import type { Receipt } from "../entries.ts";
@@ -78,7 +77,7 @@ export class ReceiptBuffer {
   ): Promise<string | undefined> {
     const receipts = toReceipts(this.#stays.splice(0), this.#by, now);
     const primary = config.broker;
-    const byStandby = groupBy(
+    const byStandby = Map.groupBy(
       receipts,
       ({ destination }) => findStandby(config, primary, toDestination(destination))?.broker,
     );
@@ -97,7 +96,7 @@ export class ReceiptBuffer {
 
 function toReceipts(ended: readonly EndedStay[], by: Receipt["by"], at: number): Receipt[] {
   const receipts: Receipt[] = [];
-  for (const [destination, group] of groupBy(ended, (entry) => entry.destination)) {
+  for (const [destination, group] of Map.groupBy(ended, (entry) => entry.destination)) {
     for (const batch of toBatches(group, { maxItems: maxStaysPerReceipt })) {
       const stays = batch.map(({ stay }) => stay);
       receipts.push({ kind: "receipt", destination, by, stays, at });

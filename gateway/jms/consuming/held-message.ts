@@ -2,7 +2,6 @@ import type { SpanMqMessage } from "../../../client/index.ts";
 import { getDecodedMessage } from "../../../client/internal.ts";
 import type { Message } from "../../../core/message/message.ts";
 import type { GatewayClient } from "../../../core/presence/activity.ts";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { estimateMessageMemory } from "../../memory.ts";
 import type { DeliveryCount } from "./delivery-counts.ts";
 import type { Holding } from "./holding.ts";
@@ -45,9 +44,9 @@ export class HeldMessage {
   /** Its estimated memory. */
   readonly bytes: number;
   /** Resolves when the message has finished. */
-  readonly verdict = withResolvers<Verdict>();
+  readonly verdict = Promise.withResolvers<Verdict>();
   /** Resolves with whether SQS has deleted the accepted message. */
-  readonly deletion = withResolvers<boolean>();
+  readonly deletion = Promise.withResolvers<boolean>();
   count: DeliveryCount;
   waitingSince = 0;
   /** If its delivery ends before this time, it waits in SQS until then. */

@@ -1,5 +1,4 @@
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { WireMessage } from "../codec/commands.ts";
 
 /** How long a copy waits for its original, which travels through another queue or subscription. */
@@ -93,7 +92,7 @@ export class Crossings {
     const startedAt = Date.now();
     // A copy keeps half of its remaining time to live.
     const deadline = (startedAt + (original.expiration || Number.POSITIVE_INFINITY)) / 2;
-    const { promise: result, resolve } = withResolvers<boolean>();
+    const { promise: result, resolve } = Promise.withResolvers<boolean>();
     let timer: NodeJS.Timeout;
     const finish = (hasCrossed: boolean): void => {
       clearTimeout(timer);

@@ -4,7 +4,6 @@ import { toQueue } from "../../../core/config/homes.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
 import { isPattern } from "../../../core/destination/filter.ts";
 import { describeFailure } from "../../../core/error-text.ts";
-import { groupBy } from "../../../core/group-by.ts";
 import { checkExists } from "../../jms/destinations/addresses.ts";
 import { canDeduplicate } from "../../jms/sending/duplicate-ids.ts";
 import { covers, overlaps, selectCarried } from "./connector.ts";
@@ -86,7 +85,7 @@ function toOutflows(demand: Demand, applications: readonly Demand[]): Outflow[] 
 /** Returns a search for the demand that overlaps a destination. It is quick for plain names. */
 function indexDemand(demands: readonly Demand[]): (destination: Destination) => Demand[] {
   const isPlain = ({ name }: Destination): boolean => !/[*>,]/.test(name);
-  const byKey = groupBy(demands, ({ destination }) => toDestinationKey(destination));
+  const byKey = Map.groupBy(demands, ({ destination }) => toDestinationKey(destination));
   const patterns = demands.filter(({ destination }) => !isPlain(destination));
   return (destination) => {
     const candidates = isPlain(destination)

@@ -3,7 +3,6 @@
 import { validateSelector } from "../../../core/config/schema/selector-text.ts";
 import { exceedsSelectorLimit } from "../../../core/demand/selectors.ts";
 import { type Destination, toDestinationKey } from "../../../core/destination/destination.ts";
-import { groupBy } from "../../../core/group-by.ts";
 import { selectCarried } from "./connector.ts";
 import { type Demand, type PeerScope, peerProperty } from "./scope.ts";
 
@@ -33,7 +32,7 @@ export function dropUncarriedSelectors(
   action: "send" | "consume",
   demands: readonly Demand[],
 ): Demand[] {
-  const byDestination = groupBy(demands, ({ destination }) => toDestinationKey(destination));
+  const byDestination = Map.groupBy(demands, ({ destination }) => toDestinationKey(destination));
   return [...byDestination].flatMap(([key, group]) => {
     const selectors = new Set(group.flatMap(({ selector }) => selectAllMessages(selector) ?? []));
     const canCross = (): boolean =>

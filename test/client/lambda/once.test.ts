@@ -8,7 +8,6 @@ import { toDestination } from "../../../core/destination/destination.ts";
 import { brokerId } from "../../../core/ids.ts";
 import { encodeBridged, encodeMessage } from "../../../core/message/encode/encode.ts";
 import type { Signer, WireMessage } from "../../../core/message/message.ts";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { createQueueEvent, invokeHandler } from "../../../local/index.ts";
 import { aSqsRecord } from "../../functions/fixtures.ts";
 import { aMessage, aRecord } from "../../support/a-message.ts";
@@ -462,7 +461,7 @@ describe("on a broker's queue", () => {
 });
 
 test("acknowledges the neighbour of a hung record, and then starts no handler", async () => {
-  const hung = withResolvers<void>();
+  const hung = Promise.withResolvers<void>();
   const handler = vi.fn(({ body }: SQSRecord) => body === "a1" && hung.promise);
   const onProblem = vi.fn();
   const handle = onceInLambda(handler, { store: memoryStore(), handlerTimeout: 60_000, onProblem });

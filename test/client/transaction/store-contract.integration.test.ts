@@ -5,7 +5,6 @@ import type { Commit, CommitStore } from "../../../client/connection/commit-stor
 import { exposeHost, getHost } from "../../../client/connection/transaction-host.ts";
 import { type SpanMqMessage, transact, transactional } from "../../../client/index.ts";
 import { createDynamoCommitStore } from "../../../client/transaction/dynamo-store.ts";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { createDynamoServer } from "../../../local/dynamodb/server.ts";
 import { createMemoryCommitStore } from "../../../local/fake/commit-store.ts";
 import { createFakeConnection } from "../../../local/fake/connection.ts";
@@ -82,7 +81,7 @@ function connectTo(store: CommitStore) {
 
 /** Returns a function that waits until it has been called `count` times. */
 function createBarrier(count: number): () => Promise<void> {
-  const all = withResolvers<void>();
+  const all = Promise.withResolvers<void>();
   let arrived = 0;
   return () => {
     if (++arrived === count) all.resolve();

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { Broker } from "../../../gateway/jms/broker.ts";
 import { numbered } from "../../client/fake-broker.ts";
 import { soon, startGateway } from "./fake-gateway.ts";
@@ -77,7 +76,7 @@ test("maxTransactionBytes counts encoded bytes, even if the text takes twice the
 
 test("the gateway stops reading from a producer while AWS is behind, but not from others", async () => {
   const { broker, client, connect } = await startGateway({ limits });
-  const answer = withResolvers<void>();
+  const answer = Promise.withResolvers<void>();
   broker.beforeCall = (_, sent) => sent.join() !== "other" && answer.promise;
   const producer = await client.createProducer("orders");
   const sends = bodies(50, 500).map((body) => producer.send(body));

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { createAddressMap } from "../../../gateway/jms/destinations/addresses.ts";
 import { numbered } from "../../client/fake-broker.ts";
 import { accessDenied, deniedAfterRetry, soon, startGateway } from "./fake-gateway.ts";
@@ -8,7 +7,7 @@ import { accessDenied, deniedAfterRetry, soon, startGateway } from "./fake-gatew
 describe("a send", () => {
   test("is settled only after AWS has accepted it", async () => {
     const { broker, client } = await startGateway();
-    const answer = withResolvers<void>();
+    const answer = Promise.withResolvers<void>();
     broker.beforeCall = () => answer.promise;
     const producer = await client.createProducer("orders");
     let isSettled = false;
@@ -117,7 +116,7 @@ describe("a send", () => {
 
   test("waits in the client while the gateway holds many unsent bytes", async () => {
     const { broker, client } = await startGateway();
-    const answer = withResolvers<void>();
+    const answer = Promise.withResolvers<void>();
     broker.beforeCall = () => answer.promise;
     const producer = await client.createProducer("orders");
     const sends = numbered(2_000).map((id) => producer.send(id.padEnd(40_000)));

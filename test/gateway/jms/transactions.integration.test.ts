@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import type { GatewayOptions } from "../../../gateway/options.ts";
 import { accessDenied, soon, startGateway } from "./fake-gateway.ts";
 import { acceptIn } from "./jms-client.ts";
@@ -21,7 +20,7 @@ async function startTransaction(options: Partial<GatewayOptions> = {}) {
 test("a commit sends its outputs, then deletes its inputs, then returns", async () => {
   const { broker, coordinator, id, counters } = await startTransaction();
   expect(broker.sent).toEqual([]);
-  const [sent, deleted] = [withResolvers<void>(), withResolvers<void>()];
+  const [sent, deleted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const gates: Record<string, unknown> = {
     SendMessage: sent.promise,
     DeleteMessageBatch: deleted.promise,

@@ -2,7 +2,6 @@ import { once } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import rhea, { type EventContext } from "rhea";
 import { expect, test } from "vitest";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { eventually } from "../../support/eventually.ts";
 import {
   amqpHeader,
@@ -267,7 +266,7 @@ test.for(["message", "settled"])(
 );
 
 test("on close, refuses new clients, finishes work, then sends connection:forced", async () => {
-  const work = withResolvers<void>();
+  const work = Promise.withResolvers<void>();
   const { port, listener } = await startListener({}, { drain: () => work.promise });
   const client = await connectClient(port);
   const closing = listener.close();

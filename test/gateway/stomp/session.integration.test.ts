@@ -2,7 +2,6 @@
 
 import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { withResolvers } from "../../../core/with-resolvers.ts";
 import { Refusal } from "../../../gateway/errors.ts";
 import { type GatewayOptions, parseGatewayOptions } from "../../../gateway/options.ts";
 import { Listener } from "../../../gateway/server/listener.ts";
@@ -31,7 +30,7 @@ async function start(options: Partial<GatewayOptions> = {}, policy?: object) {
 
   /** Makes AWS hold each call of one action until the result is called. */
   function hold(heldAction: string) {
-    const gate = withResolvers<void>();
+    const gate = Promise.withResolvers<void>();
     gateway.broker.beforeCall = (action) => action.startsWith(heldAction) && gate.promise;
     onTestFinished(() => gate.resolve());
     return gate.resolve;

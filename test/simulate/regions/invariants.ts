@@ -1,4 +1,3 @@
-import { groupBy } from "../../../core/group-by.ts";
 import type { OrderResult } from "../../support/histories/order-gate.ts";
 import type { Delivery, History, MessageHistory, Replay } from "./history.ts";
 
@@ -138,7 +137,7 @@ interface Overtake {
 }
 
 function findOvertakes(turns: readonly Turn[]): readonly Overtake[] {
-  return [...groupBy(turns, ({ sequence }) => sequence).values()].flatMap((sequence) =>
+  return [...Map.groupBy(turns, ({ sequence }) => sequence).values()].flatMap((sequence) =>
     sequence.flatMap((earlier, at) => {
       const later = sequence.slice(at + 1).find(({ index }) => index < earlier.index);
       return later ? [{ earlier, later }] : [];

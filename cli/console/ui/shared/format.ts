@@ -1,5 +1,3 @@
-import { groupBy } from "../../../../core/group-by.ts";
-
 export type Tone = "ok" | "warning" | "error" | "neutral";
 
 export function formatCount(count: number, noun: string): string {
@@ -54,7 +52,7 @@ export function groupItems<T>(
   items: readonly T[],
   getKey: (item: T) => string,
 ): [string, [T, ...T[]]][] {
-  return [...groupBy(items, getKey)] as [string, [T, ...T[]]][];
+  return [...Map.groupBy(items, getKey)] as [string, [T, ...T[]]][];
 }
 
 export function sumBy<T>(items: readonly T[], getValue: (item: T) => number): number {

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../group-by.ts";
 import type { StateStore, Stored } from "../../../model/state-store.ts";
 import type { PresenceRecord } from "../../../presence/presence.ts";
 import { getPresenceId, getPresenceScope } from "../../destinations/snapshot.ts";
@@ -21,7 +20,7 @@ export async function readPresences(
   stateStore: StateStore,
   presences: readonly PresenceRecord[],
 ): Promise<(Stored<PresenceRecord> | undefined)[]> {
-  const byScope = groupBy(presences, ({ destination }) => getPresenceScope(destination));
+  const byScope = Map.groupBy(presences, ({ destination }) => getPresenceScope(destination));
   const reads = [...byScope].map(async ([scope, members]) =>
     members.length > maxSingleReads
       ? presenceRows(stateStore, scope).list()

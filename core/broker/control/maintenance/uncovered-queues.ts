@@ -15,7 +15,6 @@ import { formatSubscriptionName } from "../../../destination/durable-queue.ts";
 import { isExisting } from "../../../destination/existing.ts";
 import { intersectFilters } from "../../../destination/overlap.ts";
 import { formatNames } from "../../../format-names.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerRecord, DrainRecord } from "../../../model/records.ts";
 import type { StateStore, Stored } from "../../../model/state-store.ts";
 import { getSubscriptionQueue } from "../../../presence/durable.ts";
@@ -212,7 +211,7 @@ function nameMarkedQueues(
   });
   if (marked.length === 0) return undefined;
   return Object.fromEntries(
-    [...groupBy(marked, ({ standby }) => standby)].map(([standby, group]) => [
+    [...Map.groupBy(marked, ({ standby }) => standby)].map(([standby, group]) => [
       standby,
       formatNames([...new Set(group.map(({ name }) => name))]),
     ]),

@@ -1,7 +1,6 @@
 import { computeLinkShares } from "../../../demand/conduit.ts";
 import type { DemandGroup } from "../../../demand/demand.ts";
 import { isStaticGroup } from "../../../demand/link-demand.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { LinkId } from "../../../ids.ts";
 import { defaultPrefetchSize, type PresenceRecord } from "../../../presence/presence.ts";
 import { maxDirectTargets } from "../../../routing/topic-delivery.ts";
@@ -21,7 +20,7 @@ export function buildLocalCandidates(
 ): Candidate[] {
   const onSharedQueue = live.filter(({ ownQueue }) => ownQueue === undefined);
   const onPrivateQueue = live.filter(({ ownQueue }) => ownQueue !== undefined);
-  const byPriority = [...groupBy(onSharedQueue, ({ priority }) => priority)];
+  const byPriority = [...Map.groupBy(onSharedQueue, ({ priority }) => priority)];
   return [
     ...byPriority.map(([priority, consumers]) => ({
       ...toSharedCandidate(priority, consumers),

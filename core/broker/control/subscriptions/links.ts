@@ -3,7 +3,6 @@ import { hasFeedFor } from "../../../config/feeds.ts";
 import { maxHandlerTimeoutMs, viewPropagationMs } from "../../../config/timing.ts";
 import { mergeSelectors } from "../../../demand/selectors.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
 import { resolvePolicy } from "../../../policy/policy.ts";
 import { suppressesEchoes } from "../../../routing/echoes.ts";
@@ -47,7 +46,7 @@ export function planLinkSubscriptions(
   const routes = markRateLimited(snapshot, candidates);
   const snsRoutes = routes.filter((route) => !isFeedOnly(route));
   const byLink = new Map<LinkId, DesiredSubscription>();
-  for (const [link, linkRoutes] of groupBy(snsRoutes, (route) => route.link)) {
+  for (const [link, linkRoutes] of Map.groupBy(snsRoutes, (route) => route.link)) {
     const target = { to: "link", link } as const;
     const id = getSubscriptionId(target);
     const bySelectors = canFilter(snapshot, link)

@@ -1,7 +1,6 @@
 import { findOutgoingConnector } from "../../../config/outgoing-connectors.ts";
 import { getArrivalKey } from "../../../delivery/claim-keys.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerId, LinkId } from "../../../ids.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -168,7 +167,7 @@ async function forwardToStandby(
     return candidate?.to === "link" && candidate.isPromoted ? candidate.link : undefined;
   };
   const results: RerouteResult[] = [];
-  for (const [link, entries] of groupBy(parked, findLink)) {
+  for (const [link, entries] of Map.groupBy(parked, findLink)) {
     const records = entries.map(({ record }) => record);
     if (!link) {
       results.push(...records.map((record) => ({ record, status: "failed" }) as const));

@@ -1,5 +1,4 @@
 import { processInWaves } from "../../../delivery/waves.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Arrival } from "../../../message/decode/arrival.ts";
 import { fromEntryRecord } from "../../../message/formats/entry-record.ts";
 import { unpackRecord } from "../../../message/formats/pack.ts";
@@ -206,7 +205,7 @@ async function finishRecords(
   const deleted = results.filter(isDestinationDeleted).map(({ delivery }) => delivery);
   await requestDestinations(ports, deleted);
   await reportFailingTargets(ports, records, results, now);
-  const resultsByRef = groupBy([...results, ...unsent], (result) =>
+  const resultsByRef = Map.groupBy([...results, ...unsent], (result) =>
     "outcome" in result ? result.delivery.ref : result.ref,
   );
   const outcomes = arrivals.map((arrival, index) =>

@@ -1,7 +1,6 @@
 import { isDeclaredOrCreatable } from "../../../config/auto-create.ts";
 import { viewPropagationMs } from "../../../config/timing.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Hello } from "../../../message/hello.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -33,7 +32,7 @@ export async function planAwaitedDestinations(
     ({ message }) => !isDeclaredOrCreatable(config, message.destination),
   );
   const plans = new Map<Message, Plan>();
-  for (const [link, arrivals] of groupBy(unknown, ({ inboundLink }) => inboundLink)) {
+  for (const [link, arrivals] of Map.groupBy(unknown, ({ inboundLink }) => inboundLink)) {
     const connector = config.connectors.find((each) => each.link === link);
     if (!connector) continue;
     const promotion = findPromotionBetween(broker, connector.from, connector.to);

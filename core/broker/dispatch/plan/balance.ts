@@ -1,5 +1,4 @@
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Hash } from "../../../message/message.ts";
 import type { Counters } from "../../../model/state-store.ts";
 import { planForCandidate, type Route } from "../../../routing/route.ts";
@@ -24,7 +23,7 @@ export async function balanceLoad(
   routed: readonly RoutedMessage[],
 ): Promise<readonly PlannedMessage[]> {
   const chosen = new Map<RoutedMessage, Candidate | undefined>();
-  const byCounter = groupBy(routed, (entry) => getShareCounter(entry, hash));
+  const byCounter = Map.groupBy(routed, (entry) => getShareCounter(entry, hash));
   await Promise.all(
     [...byCounter].map(async ([counter, group]) => {
       const route = group[0]?.route;

@@ -1,5 +1,4 @@
 import { toDestinationKey } from "../../../destination/destination.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Hash, Message } from "../../../message/message.ts";
 import type { StateStore } from "../../../model/state-store.ts";
 import {
@@ -45,7 +44,7 @@ export async function assignGroupOwners(
   context: GroupContext,
   messages: readonly GroupedMessage[],
 ): Promise<GroupOwners> {
-  const byRow = groupBy(messages, (grouped) => JSON.stringify(locateRow(context, grouped)));
+  const byRow = Map.groupBy(messages, (grouped) => JSON.stringify(locateRow(context, grouped)));
   const results = await Promise.all(
     [...byRow.values()].map(async (sameRow): Promise<GroupOwners> => {
       // A table failure must not fail the batch's other messages.

@@ -1,6 +1,5 @@
 import { type Destination, toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { LinkId } from "../../../ids.ts";
 import type { Counters } from "../../../model/state-store.ts";
 import type { PolicyValues } from "../../../policy/policy.ts";
@@ -37,7 +36,7 @@ export async function acquireRateSlots(
   );
   const retryTimes = new Map<LinkSend, number>();
   await Promise.all(
-    [...groupBy(limited, getRateWindowName).values()].map(async (windowSends) => {
+    [...Map.groupBy(limited, getRateWindowName).values()].map(async (windowSends) => {
       const { taken, until } = await takeSlots(
         counters,
         windowSends[0] as LinkSend,

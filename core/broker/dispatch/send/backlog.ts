@@ -1,6 +1,5 @@
 import type { Unsettled } from "../../../delivery/deliver.ts";
 import { isFifo } from "../../../destination/fifo.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerId } from "../../../ids.ts";
 import type { EventSender, OutgoingEvent } from "../../../model/event-senders.ts";
 import type { Counters } from "../../../model/state-store.ts";
@@ -38,14 +37,16 @@ export function planBacklogChecks(
   const waiting = results.flatMap((result) =>
     result.outcome === "delivered" ? getWaits(result.delivery, now) : [],
   );
-  return [...groupBy(waiting, ({ queue }) => getBacklogKey(queue)).values()].flatMap((waits) => {
-    const [earliest] = waits.toSorted((a, b) => a.until - b.until);
-    if (!earliest) return [];
-    const { queue, until, isTimed } = earliest;
-    return isTimed
-      ? [createTimedBacklogCheck(self, queue, until, now)]
-      : createBacklogCheckIfNear(self, queue, until, now);
-  });
+  return [...Map.groupBy(waiting, ({ queue }) => getBacklogKey(queue)).values()].flatMap(
+    (waits) => {
+      const [earliest] = waits.toSorted((a, b) => a.until - b.until);
+      if (!earliest) return [];
+      const { queue, until, isTimed } = earliest;
+      return isTimed
+        ? [createTimedBacklogCheck(self, queue, until, now)]
+        : createBacklogCheckIfNear(self, queue, until, now);
+    },
+  );
 }
 
 function getWaits({ plan }: MessageDeliveryResult["delivery"], now: number): BacklogWait[] {

@@ -2,7 +2,6 @@ import { isComplete } from "../../../delivery/deliver.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { isFifo } from "../../../destination/fifo.ts";
 import { findRules } from "../../../destination/virtual.ts";
-import { groupBy } from "../../../group-by.ts";
 import { invariant } from "../../../invariant.ts";
 import type { Message, TransportRecord } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
@@ -146,14 +145,14 @@ export async function planFeedRuns(
   if (!policy.enableAudit || policy.rateLimit > 0) return [];
 
   const planned = await planFeedRoutes(ports, candidates, broker, now, isTopicFeed);
-  const byRecord = [...groupBy(planned, ({ ref }) => ref).values()];
+  const byRecord = [...Map.groupBy(planned, ({ ref }) => ref).values()];
   const routes = byRecord.map((entries) => entries.map(getRouteKey).join());
   const leading = takeWhile(
     byRecord,
     (entries, index) =>
       routes[index] === routes[0] && entries.every((entry) => canJoinRun(broker, entry)),
   );
-  return [...groupBy(leading.flat(), getRouteKey).values()];
+  return [...Map.groupBy(leading.flat(), getRouteKey).values()];
 }
 
 function getRouteKey({ plan, message }: PlannedMessage): string {

@@ -1,7 +1,6 @@
 import type { ClaimKey } from "../../../delivery/claim.ts";
 import { pairWithResults } from "../../../delivery/pair-results.ts";
 import { hasTargetFailed } from "../../../delivery/rejection.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Message, WireMessage } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import type { Counters } from "../../../model/state-store.ts";
@@ -70,7 +69,7 @@ function findFailedLinks(
       ? [{ lane: getLinkLane(plan.target.link, plan.destination), result }]
       : [],
   );
-  return [...groupBy(linkSends, ({ lane }) => JSON.stringify(lane))]
+  return [...Map.groupBy(linkSends, ({ lane }) => JSON.stringify(lane))]
     .filter(([, sends]) => hasTargetFailed(sends.map(({ result }) => result)))
     .flatMap(([key, [first]]) => (first ? [[key, first.lane] as const] : []));
 }

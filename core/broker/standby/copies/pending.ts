@@ -1,7 +1,6 @@
 import { listWrittenJournals } from "../../../config/standby.ts";
 import { maxPendingRetryMs, retryCooldownMs } from "../../../config/standby-waits.ts";
 import { getBackOffSeconds } from "../../../delivery/back-off.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerId } from "../../../ids.ts";
 import type { TransportRecord } from "../../../message/message.ts";
 import type { ViewReader } from "../../../model/state-store.ts";
@@ -39,7 +38,7 @@ export async function retryPendingCopies(
     else if (record.receiveCount <= maxReceivesWithoutJournal) toRetry.add(record.ref);
   }
   await Promise.all(
-    [...groupBy(toSend, ({ standby }) => standby)].map(async ([standby, group]) => {
+    [...Map.groupBy(toSend, ({ standby }) => standby)].map(async ([standby, group]) => {
       for (const { ref } of await sendToStandby(ports, standby, group)) toRetry.add(ref);
     }),
   );

@@ -4,7 +4,6 @@ import { parseDestination, toDestination } from "../../../destination/destinatio
 import { describeSubscription } from "../../../destination/durable-queue.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
 import { isVerifyDestination } from "../../../destination/verify.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { Message } from "../../../message/message.ts";
 import { withPrimary } from "../../../routing/to-primary.ts";
 import { compileSelector } from "../../../selector/compile.ts";
@@ -134,7 +133,7 @@ function visitCopies(
  * same timestamp, so only the copies that share one are read.
  */
 async function keepFirstStays(job: ReplayJob, stays: readonly Stay[]): Promise<Stay[]> {
-  const suspects = [...groupBy(stays, ({ name }) => getStayTimestamp(name)).values()]
+  const suspects = [...Map.groupBy(stays, ({ name }) => getStayTimestamp(name)).values()]
     .filter((group) => group.length > 1)
     .flatMap((group) => group.toSorted((a, b) => a.at - b.at));
   const seen = new Set<string>();

@@ -2,7 +2,6 @@ import { toBatches } from "../../../batches.ts";
 import { missingResult } from "../../../delivery/pair-results.ts";
 import { toDestinationKey } from "../../../destination/destination.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
-import { groupBy } from "../../../group-by.ts";
 import { encodeBridged, encodeMessages } from "../../../message/encode/encode.ts";
 import { getMessageGroup, getSharedQueueGroup } from "../../../message/formats/group.ts";
 import { countPackable, encodePack } from "../../../message/formats/pack.ts";
@@ -61,7 +60,7 @@ export async function sendCopies(
   const outgoing = sign(ports, target, readable);
   const { hash } = ports.identity;
   let groups = isFifoName(target.queue)
-    ? [...groupBy(outgoing, ({ message }) => getSharedQueueGroup(message, hash)).values()]
+    ? [...Map.groupBy(outgoing, ({ message }) => getSharedQueueGroup(message, hash)).values()]
     : outgoing.map((entry) => [entry]);
   while (groups.length > 0) {
     const runs = groups.map((group) => group.splice(0, getNextPackSize(target, group)));

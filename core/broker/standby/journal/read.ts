@@ -1,5 +1,4 @@
 import { mapConcurrently, toBatches } from "../../../batches.ts";
-import { groupBy } from "../../../group-by.ts";
 import type { BrokerId } from "../../../ids.ts";
 import type { Message } from "../../../message/message.ts";
 import type { ObjectListing, ObjectStore } from "../../../ports/objects.ts";
@@ -58,7 +57,7 @@ export async function readIndexes(objects: ObjectStore, primary: BrokerId): Prom
  * order of their first stays.
  */
 export function toStoredOrder(stays: readonly Stay[]): Stay[] {
-  const objects = [...groupBy(stays, ({ object }) => object).values()];
+  const objects = [...Map.groupBy(stays, ({ object }) => object).values()];
   return objects.flatMap((group) => group.sort((a, b) => a.start - b.start));
 }
 

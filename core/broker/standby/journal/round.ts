@@ -1,5 +1,4 @@
 import { toBatches } from "../../../batches.ts";
-import { groupBy } from "../../../group-by.ts";
 import {
   countStays,
   mergeUpdates,
@@ -67,7 +66,7 @@ export class Round {
 
   /** Returns one write for each page. */
   listWrites(): PageWrite[] {
-    const updates = groupBy(this.#updates, getPageId);
+    const updates = Map.groupBy(this.#updates, getPageId);
     return [...this.#plans].map(([id, plan]) => ({
       ...mergeUpdates(updates.get(id) as PageUpdate[]),
       ...plan,

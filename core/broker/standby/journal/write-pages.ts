@@ -4,7 +4,6 @@ import { mapConcurrently, toBatches } from "../../../batches.ts";
 import { hasSyncStandby } from "../../../config/standby.ts";
 import { scaleToMemory } from "../../../config/standby-size.ts";
 import { type DestinationKey, toDestination } from "../../../destination/destination.ts";
-import { groupBy } from "../../../group-by.ts";
 import { noteRecentPages } from "../../../standby/late-copies.ts";
 import {
   addLateEntries,
@@ -112,7 +111,7 @@ async function rewritePage(fold: Fold, keys: DestinationKeys, write: PageWrite):
 }
 
 export function writeIndexes(fold: Fold, written: readonly WrittenPage[]): Promise<QueueIndex[]> {
-  const byDestination = [...groupBy(written, ({ destination }) => destination)];
+  const byDestination = [...Map.groupBy(written, ({ destination }) => destination)];
   const concurrency = scaleToMemory(concurrentIndexes, fold.memoryMb);
   return mapConcurrently(byDestination, concurrency, (entry) => writeIndex(fold, ...entry));
 }

@@ -6,7 +6,6 @@ import {
 import { tearDownBroker } from "../../../../core/broker/lifecycle/teardown.ts";
 import { brokerRow } from "../../../../core/broker/state/rows.ts";
 import { getBrokerAddresses } from "../../../../core/destination/addresses.ts";
-import { withResolvers } from "../../../../core/with-resolvers.ts";
 import { aBrokerConfig } from "../../../support/broker-config.ts";
 import { sha256 } from "../../../support/hash.ts";
 import { createMemoryCancellations } from "../../../support/memory/cancellations.ts";
@@ -67,7 +66,7 @@ test("resumes the bridges if the count fails", async () => {
 
 test("resumes a bridge that a crashed attempt paused", async () => {
   const { ports, state } = await setUp();
-  const crash = withResolvers<void>();
+  const crash = Promise.withResolvers<void>();
   const sleep = () => new Promise<void>(() => crash.resolve());
   await Promise.race([approveDestroy({ ...ports, sleep }, config, own), crash.promise]);
   expect(state.paused.running).toBe(true);
