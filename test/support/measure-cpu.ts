@@ -1,6 +1,6 @@
-// vitest.config.ts runs this file before each test file. `SlowFilesReporter` prints the result.
+// vitest.config.ts runs this file before each test file. `CpuReporter` prints the results.
 import { existsSync, readFileSync } from "node:fs";
-import { afterAll } from "vitest";
+import { afterAll, aroundEach, type TaskMeta } from "vitest";
 
 declare module "vitest" {
   interface TaskMeta {
@@ -9,11 +9,30 @@ declare module "vitest" {
 }
 
 const startSeconds = readCpuSeconds();
+const runningTests = new Set<TaskMeta>();
+let chargedSeconds = startSeconds;
+
+aroundEach(async (runTest, { task }) => {
+  chargeRunningTests();
+  runningTests.add(task.meta);
+  await runTest();
+  chargeRunningTests();
+  runningTests.delete(task.meta);
+});
 
 // biome-ignore lint/correctness/noEmptyPattern: Vitest requires the context to be destructured.
 afterAll(({}, file) => {
   file.meta.cpuSeconds = readCpuSeconds() - startSeconds;
 });
+
+/** Divides the CPU time since the last call equally among the tests that ran at the same time. */
+function chargeRunningTests(): void {
+  const seconds = readCpuSeconds();
+  for (const meta of runningTests) {
+    meta.cpuSeconds = (meta.cpuSeconds ?? 0) + (seconds - chargedSeconds) / runningTests.size;
+  }
+  chargedSeconds = seconds;
+}
 
 /** Returns this process's CPU time. On Linux, it adds that of the children that have ended. */
 function readCpuSeconds(): number {
