@@ -14,6 +14,8 @@ export const limits = {
   sqsOfTopicHop: { goal: 0.21, floor: 0.21 },
   /** One claim per message, and one settle per batch. */
   auditWrites: { goal: 1.1, floor: 1.1 },
+  /** The same from a link's inbound or feed queue. The floor allows for that queue's progress row. */
+  linkWrites: { goal: 1.1, floor: 1.11 },
   /** A composite destination claims its copy too. */
   compositeWrites: { goal: 2.1, floor: 2.1 },
   /** A producer's message that goes over a link needs no settle. */

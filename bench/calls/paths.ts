@@ -34,6 +34,7 @@ export interface Path {
 }
 
 const queueHop = { sqs: limits.sqsOfQueueHop, writes: limits.auditWrites };
+const linkHop = { ...queueHop, writes: limits.linkWrites };
 
 /** Dispatch claims each of a composite's two destinations, and settles them together. */
 const composite = {
@@ -76,7 +77,7 @@ export const paths: readonly Path[] = [
     to: "queue",
     broker: "b",
     begins: inbound,
-    atMost: queueHop,
+    atMost: linkHop,
     send: ({ a }, messages) => sendBatches(a.ingress, messages, "queue://far"),
     ends: ({ b }) => [b.queue("far")],
   },
@@ -143,7 +144,7 @@ export const paths: readonly Path[] = [
     broker: "b",
     begins: ({ b }) => b.inboundFifo,
     isFifo: true,
-    atMost: queueHop,
+    atMost: linkHop,
     send: ({ a }, messages) => sendFifoBatches(a.ingressFifo, messages, "queue://far.fifo"),
     ends: ({ b }) => [b.queue("far.fifo")],
   },
@@ -154,7 +155,7 @@ export const paths: readonly Path[] = [
     broker: "b",
     begins: inbound,
     carriedBySns: true,
-    atMost: { sqs: limits.sqsOfTopicHop, writes: limits.auditWrites },
+    atMost: { sqs: limits.sqsOfTopicHop, writes: limits.linkWrites },
     send: ({ a }, messages) => publishBatches(a, "prices", messages),
     ends: ({ subscriber }) => [subscriber],
   },
@@ -168,7 +169,7 @@ export const paths: readonly Path[] = [
     // On this path, dispatch sends to the subscriber's queue itself.
     atMost: {
       sqs: addLimits(limits.sqsOfTopicHop, limits.sqsOfFurtherTarget),
-      writes: limits.auditWrites,
+      writes: limits.linkWrites,
     },
     send: ({ a }, messages) => publishBatches(a, "quotes", messages),
     ends: ({ clientQueue }) => [clientQueue],
@@ -180,7 +181,7 @@ export const paths: readonly Path[] = [
     broker: "a",
     begins: ({ a }) => a.feedFifo,
     isFifo: true,
-    atMost: queueHop,
+    atMost: linkHop,
     send: ({ a }, messages) => publishBatches(a, "prices.fifo", messages),
     ends: ({ fifoSubscriber }) => [fifoSubscriber],
   },
@@ -191,7 +192,7 @@ export const paths: readonly Path[] = [
     broker: "b",
     begins: ({ b }) => b.inboundFifo,
     isFifo: true,
-    atMost: { sqs: limits.sqsOfTopicHop, writes: limits.auditWrites },
+    atMost: { sqs: limits.sqsOfTopicHop, writes: limits.linkWrites },
     send: ({ a }, messages) => publishBatches(a, "prices.fifo", messages),
     ends: ({ fifoSubscriber }) => [fifoSubscriber],
   },

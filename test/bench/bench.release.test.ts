@@ -75,24 +75,24 @@ describe("npm run bench -- --json", () => {
   test.for([
     { path: "queue, local consumers", sqs: 0.31, writes: 1.1 },
     { path: "queue hop, one candidate: sender", sqs: 0.31, writes: 1 },
-    { path: "queue hop, one candidate: receiver", sqs: 0.31, writes: 1.1 },
+    { path: "queue hop, one candidate: receiver", sqs: 0.31, writes: 1.1, floor: 1.11 },
     { path: "queue, two candidates", sqs: 0.41, writes: 1.2 },
     { path: "queue, no consumer", sqs: 0.31, writes: 1.2 },
     { path: "composite, two local queues", sqs: 0.41, writes: 2.1 },
     { path: "composite, local and remote queue", sqs: 0.41, writes: 2.1 },
     { path: "queue hop, FIFO: sender", sqs: 0.31, writes: 1.1 },
-    { path: "queue hop, FIFO: receiver", sqs: 0.31, writes: 1.1 },
-    { path: "topic hop: receiver", sqs: 0.21, writes: 1.1 },
-    { path: "topic hop, direct: receiver", sqs: 0.31, writes: 1.1 },
-    { path: "topic hop, FIFO: sender", sqs: 0.31, writes: 1.1 },
-    { path: "topic hop, FIFO: receiver", sqs: 0.21, writes: 1.1 },
+    { path: "queue hop, FIFO: receiver", sqs: 0.31, writes: 1.1, floor: 1.11 },
+    { path: "topic hop: receiver", sqs: 0.21, writes: 1.1, floor: 1.11 },
+    { path: "topic hop, direct: receiver", sqs: 0.31, writes: 1.1, floor: 1.11 },
+    { path: "topic hop, FIFO: sender", sqs: 0.31, writes: 1.1, floor: 1.11 },
+    { path: "topic hop, FIFO: receiver", sqs: 0.21, writes: 1.1, floor: 1.11 },
   ])(
     "$path: at most $sqs SQS calls and $writes DynamoDB writes per message, and the audit is never read",
-    ({ path, sqs, writes }) => {
+    ({ path, sqs, writes, floor = writes }) => {
       const { callsPerMessage, writesPerMessage, messages, atMost, auditReads } = pathNamed(path);
       expect(messages).toBe(40);
       expect(atMost?.sqs.floor).toBeCloseTo(sqs);
-      expect(atMost?.writes.floor).toBeCloseTo(writes);
+      expect(atMost?.writes.floor).toBeCloseTo(floor);
       expect(callsPerMessage.sqs).toBeGreaterThan(0);
       expect(callsPerMessage.sqs).toBeLessThanOrEqual(sqs);
       expect(writesPerMessage).toBeCloseTo(writes);
