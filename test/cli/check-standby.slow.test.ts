@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { createDirectory, runCli } from "./run-cli.ts";
+import { createDirectory } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 test("check refuses an overridden standby", async () => {
   const network = {
@@ -15,7 +16,7 @@ test("check refuses an overridden standby", async () => {
     links: ["us <-> eu"],
   };
   const cwd = createDirectory({ "network.jsonc": network });
-  expect(await runCli(["check"], { cwd })).toMatchObject({
+  expect(await runInProcess(["check"], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/destinationPolicies.*"standby": false/),
   });
@@ -33,7 +34,7 @@ test("check refuses a standby that protects nothing", async () => {
     links: [{ link: "us <-> eu", standby: "sync" }],
   };
   const cwd = createDirectory({ "network.jsonc": network });
-  expect(await runCli(["check"], { cwd })).toMatchObject({
+  expect(await runInProcess(["check"], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/links.*protects nothing/),
   });

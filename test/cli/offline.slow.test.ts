@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { findInstallSource } from "../../cli/project/project-template.ts";
 import { aMesh } from "../support/large-networks.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const network = {
   network: "shop",
@@ -14,7 +15,7 @@ describe("usage", () => {
   test.for(["init", "check", "demo", "local", "send", "receive"])(
     "%s --help shows examples",
     async (command) => {
-      expect(await runCli([command, "--help"])).toMatchObject({
+      expect(await runInProcess([command, "--help"])).toMatchObject({
         code: 0,
         stdout: expect.stringContaining(`Examples:\n  spanmq ${command}`),
       });
@@ -31,15 +32,21 @@ describe("usage", () => {
     ["link stop us -", 2, "Quote the link's name"],
     ["durable delete", 2, "subscription"],
     ["local missing.jsonc", 1, "spanmq init"],
-    ["local --port 0 --write-env network.jsonc", 1, "Choose another file"],
     ["check --destination orders.>", 2, "without wildcards"],
     ["init network.jsonc", 1, "is a file"],
   ] as const)("spanmq %s exits with %i and gives advice", async ([line, code, advice]) => {
-    const result = await runCli(line.split(" "), {
+    const result = await runInProcess(line.split(" "), {
       cwd: createDirectory({ "network.jsonc": network }),
     });
     expect(result).toEqual({ code, stdout: "", stderr: expect.stringContaining(advice) });
     expect(result.stderr).not.toMatch(/^\s+at /m);
+  });
+
+  test("spanmq local does not write its environment over another file", async () => {
+    const cwd = createDirectory({ "network.jsonc": network });
+    const args = ["local", "--port", "0", "--write-env", "network.jsonc"];
+    const stderr = expect.stringMatching(/Choose another file(?!.*^\s+at )/ms);
+    expect(await runCli(args, { cwd })).toEqual({ code: 1, stdout: "", stderr });
   });
 });
 
@@ -54,7 +61,7 @@ test("why explains a cause once if it blocks the routes of several brokers", asy
       ],
     },
   });
-  const { stdout } = await runCli(["why", "orders", "--to", "ap", "--offline"], { cwd });
+  const { stdout } = await runInProcess(["why", "orders", "--to", "ap", "--offline"], { cwd });
   expect(stdout.match(/Fix: .*excludedDestinations/g)).toHaveLength(1);
   expect(stdout).toContain(
     "\neu -> ap: blocked\n  Cause (excluded): The same as for us -> eu -> ap above.\n",
@@ -64,14 +71,14 @@ test("why explains a cause once if it blocks the routes of several brokers", asy
 describe("init", () => {
   test("creates a valid project that does not fetch spanmq from the registry", async () => {
     const cwd = join(createDirectory(), "new", "project");
-    expect(await runCli(["init", cwd])).toMatchObject({
+    expect(await runInProcess(["init", cwd])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("spanmq.tgz"),
     });
     const manifest = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
     expect(manifest.dependencies).toEqual({});
     expect(Object.keys(manifest.devDependencies)).toEqual(["aws-cdk", "aws-cdk-lib", "constructs"]);
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
+    expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("2 brokers"),
     });
@@ -85,7 +92,7 @@ describe("init", () => {
       ".gitignore": "mine",
     };
     const cwd = createDirectory(files);
-    const report = JSON.parse((await runCli(["init", "--json"], { cwd })).stdout);
+    const report = JSON.parse((await runInProcess(["init", "--json"], { cwd })).stdout);
     expect(report.created).toEqual(["app.mjs"]);
     expect(report.nextSteps).toContain('npx cdk deploy --all --app "node app.mjs"');
     expect(readFileSync(join(cwd, "app.mjs"), "utf8")).not.toContain('"network.jsonc"');
@@ -109,7 +116,7 @@ describe("init", () => {
 
 describe("check", () => {
   test("reports errors as JSON and exits with 1", async () => {
-    const { code, stdout } = await runCli(["check", "--json"], {
+    const { code, stdout } = await runInProcess(["check", "--json"], {
       cwd: createDirectory({ "network.jsonc": { ...network, linsk: [] } }),
     });
     expect(code).toBe(1);
@@ -122,7 +129,7 @@ describe("check", () => {
   test("refuses a FIFO queue without a home, and says how to give it one", async () => {
     const defaults = { queues: ["orders.fifo"] };
     const cwd = createDirectory({ "network.jsonc": { ...network, defaults } });
-    expect(await runCli(["check"], { cwd })).toMatchObject({
+    expect(await runInProcess(["check"], { cwd })).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('"queue://orders.fifo", "home": "us"'),
     });
@@ -133,7 +140,7 @@ describe("check", () => {
     const destinationPolicies = [{ destination: "queue://>", ...policy }];
     const file = { ...network, defaults: { destinationPolicies } };
     const cwd = createDirectory({ "network.jsonc": file });
-    const { stdout } = await runCli(["check", "--strict", "--json"], { cwd });
+    const { stdout } = await runInProcess(["check", "--strict", "--json"], { cwd });
     expect(JSON.parse(stdout)).toMatchObject({ ok: true, suggestions: [{ id: "replay-audit" }] });
   });
 
@@ -141,7 +148,7 @@ describe("check", () => {
     const consumers = [{ destination: "topic://price", clientID: "app", subscriptionName: "all" }];
     const us = { region: "us-east-1", topics: ["prices"], consumers };
     const cwd = createDirectory({ "network.jsonc": { ...network, brokers: { us } } });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
+    expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/^warning \(mistyped-name\): .*did you mean "prices"/),
     });
@@ -154,7 +161,7 @@ describe("check", () => {
     ];
     const us = { region: "us-east-1", queues: ["orders.new"], destinationPolicies };
     const cwd = createDirectory({ "network.jsonc": { ...network, brokers: { us } } });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({
+    expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/^warning \(policy-keys\): .* loses its redeliveryPolicy/),
     });
@@ -166,7 +173,7 @@ describe("check", () => {
     const file = { ...network, brokers: { us: { region: "us-east-1", consumers } } };
     const cwd = createDirectory({});
     writeFileSync(join(cwd, "network.jsonc"), JSON.stringify(file), "latin1");
-    expect(await runCli(["check"], { cwd })).toMatchObject({
+    expect(await runInProcess(["check"], { cwd })).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/network\.jsonc:1: .* save the file as UTF-8/),
     });
@@ -177,14 +184,14 @@ describe("check", () => {
     const us = { region: "us-east-1", destinationPolicies: [{ destination: "a", direct: true }] };
     const brokers = { ...network.brokers, us, ap: { region: "ap-south-1" } };
     const cwd = createDirectory({ "network.jsonc": { ...network, defaults, brokers } });
-    const { stdout } = await runCli(["check", "--destination", "a"], { cwd });
+    const { stdout } = await runInProcess(["check", "--destination", "a"], { cwd });
     expect(stdout.split("\n\n").slice(1)).toEqual([
       expect.stringMatching(
         /^queue:..a at us uses the policy for queue:..a:.*ies":5.*direct: true/s,
       ),
       expect.stringMatching(/^queue:..a at eu, ap uses the policy for queue:..>:.*ies":5/s),
     ]);
-    const one = await runCli(["check", "--destination", "a", "-b", "eu", "--json"], { cwd });
+    const one = await runInProcess(["check", "--destination", "a", "-b", "eu", "--json"], { cwd });
     expect(JSON.parse(one.stdout)).toMatchObject({
       ok: true,
       effectivePolicies: [{ broker: "eu", matched: "queue://>", policy: defaults.policy }],
@@ -200,8 +207,10 @@ describe("check", () => {
       "Not direct from us, eu: queue://b.fifo, because a change of route would break a FIFO queue's order.",
     ];
     const stdout = expect.stringContaining(direct.join("\n"));
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({ code: 0, stdout });
-    expect(JSON.parse((await runCli(["check", "--json"], { cwd })).stdout).direct).toEqual(direct);
+    expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({ code: 0, stdout });
+    expect(JSON.parse((await runInProcess(["check", "--json"], { cwd })).stdout).direct).toEqual(
+      direct,
+    );
   });
 
   test("fails on a warning only with --strict", async () => {
@@ -216,14 +225,14 @@ describe("check", () => {
       "network.jsonc": { ...network, brokers: { ...network.brokers, us } },
     });
     const stderr = expect.stringContaining("warning (parallel-links)");
-    expect(await runCli(["check"], { cwd })).toMatchObject({ code: 0, stderr });
-    expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({ code: 1, stderr });
+    expect(await runInProcess(["check"], { cwd })).toMatchObject({ code: 0, stderr });
+    expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({ code: 1, stderr });
   });
 });
 
 test("check rejects a network that exceeds the stack limits and names the remedy", async () => {
   const cwd = createDirectory({ "network.jsonc": aMesh(50) });
-  expect(await runCli(["check"], { cwd })).toMatchObject({
+  expect(await runInProcess(["check"], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("49 linked brokers, but the limit is 25; link the brokers"),
   });
@@ -234,7 +243,7 @@ test("check rejects a broker without room for the feed queues of its FIFO topics
   const brokers = { ...network.brokers, us: { ...network.brokers.us, topics } };
   const file = { ...network, brokers, links: ["us -> eu"] };
   const cwd = createDirectory({ "network.jsonc": file });
-  expect(await runCli(["check"], { cwd })).toMatchObject({
+  expect(await runInProcess(["check"], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("each of its 150 FIFO topics needs its own feed queue"),
   });

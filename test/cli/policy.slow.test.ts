@@ -7,6 +7,7 @@ import { resolveTemplate } from "../support/template/deployed.ts";
 import { anApp, usAccount } from "../support/template/networks.ts";
 import { listAccess, shared } from "../support/template/shared-network.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const unplaced = { network: "shop", brokers: { us: { region: "us-east-1" } } };
 const consumers = Array.from({ length: 50 }, (_, index) => ({
@@ -43,7 +44,7 @@ const hideCdk = `
 const withoutCdk = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hideCdk)}` };
 
 function runPolicy(flags: string) {
-  return runCli(["policy", "-b", "us", ...flags.split(" ")], { cwd, env: withoutCdk });
+  return runInProcess(["policy", "-b", "us", ...flags.split(" ")], { cwd });
 }
 
 const grants: Record<string, (us: Broker, fn: LambdaFunction) => unknown> = {
@@ -85,7 +86,8 @@ function listAccessByKey(statements: Parameters<typeof listAccess>[0]): string[]
 test.for(Object.keys(grants))(
   "%s prints the CDK's grant without loading the CDK",
   async (flags) => {
-    const { code, stdout, stderr } = await runPolicy(flags);
+    const args = ["policy", "-b", "us", ...flags.split(" ")];
+    const { code, stdout, stderr } = await runCli(args, { cwd, env: withoutCdk });
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     const { Version, Statement } = JSON.parse(stdout);
     expect(Version).toBe("2012-10-17");
@@ -120,7 +122,7 @@ test.for([
   "--split gives a sidecar of %s its grants in %i policies that fit",
   async ([names, count]) => {
     const flags = `-c sidecars.jsonc --consume ${names}`;
-    const [whole, split] = await Promise.all([runPolicy(flags), runPolicy(`${flags} --split`)]);
+    const [whole, split] = [await runPolicy(flags), await runPolicy(`${flags} --split`)];
     expect(split).toMatchObject({ code: 0, stderr: "" });
     const policies: { Statement: never[] }[] = JSON.parse(split.stdout);
     expect(policies).toHaveLength(count);
@@ -164,7 +166,7 @@ test("export says how to install the CDK library", async () => {
 
 test("export refuses a directory with another program's manifest", async () => {
   const out = createDirectory({ "manifest.json": { version: "48.0.0" } });
-  expect(await runCli(["export", "--out", out], { cwd })).toMatchObject({
+  expect(await runInProcess(["export", "--out", out], { cwd })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("Choose another --out"),
   });

@@ -15,7 +15,7 @@ interface Output {
   stderr: string;
 }
 
-interface CliOptions {
+export interface CliOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string | Uint8Array;
@@ -49,12 +49,6 @@ export function startCli(
   args: readonly string[],
   { cwd = createDirectory(), env, input, isInteractive }: CliOptions = {},
 ): RunningCli {
-  const isolated = {
-    HOME: cwd,
-    AWS_ENDPOINT_URL: unusedEndpoint,
-    AWS_EC2_METADATA_DISABLED: "true",
-    CDK_DISABLE_CLI_TELEMETRY: "true",
-  };
   // The observer loads the SDK, which would slow down the commands that use no network.
   const usesNetwork =
     env?.AWS_ENDPOINT_URL_SQS || args.some((arg) => /^(demo|local|--local|--port)$/.test(arg));
@@ -63,10 +57,7 @@ export function startCli(
   const child = spawn(
     process.execPath,
     [...observer, packageFile("cli/spanmq.entry.ts"), ...args],
-    {
-      cwd,
-      env: { ...speedVariables, ...isolated, ...env },
-    },
+    { cwd, env: { ...isolateEnvironment(cwd), ...env } },
   );
   children.push(child);
   if (!isInteractive) child.stdin.end(input);
@@ -88,6 +79,17 @@ export function startCli(
     return output[stream];
   }
   return { child, result, waitFor };
+}
+
+/** Returns the variables of a program that must not see the developer's AWS settings. */
+export function isolateEnvironment(home: string): NodeJS.ProcessEnv {
+  return {
+    ...speedVariables,
+    HOME: home,
+    AWS_ENDPOINT_URL: unusedEndpoint,
+    AWS_EC2_METADATA_DISABLED: "true",
+    CDK_DISABLE_CLI_TELEMETRY: "true",
+  };
 }
 
 /** Creates a temporary directory with the given files. Objects are written as JSON. */

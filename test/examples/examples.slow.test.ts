@@ -13,6 +13,7 @@ import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { connect, type SpanMqMessage } from "../../client/index.ts";
 import { type Clients, type LocalNetwork, startNetwork } from "../../local/index.ts";
 import { createDirectory, runCli } from "../cli/run-cli.ts";
+import { runInProcess } from "../cli/run-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { unusedEndpoint } from "../support/unused-endpoint.ts";
 import { startExample } from "./start-example.ts";
@@ -23,12 +24,12 @@ const project = createDirectory({ "package-lock.json": {} });
 beforeAll(async () => {
   vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
   vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
-  expect(await runCli(["init"], { cwd: project })).toMatchObject({ code: 0 });
+  expect(await runInProcess(["init"], { cwd: project })).toMatchObject({ code: 0 });
 });
 
 test.for(globSync("examples/*/network.jsonc"))("%s has no warnings", async (file) => {
   const cwd = createDirectory({ "network.jsonc": readFileSync(file, "utf8") });
-  expect(await runCli(["check", "--strict"], { cwd })).toMatchObject({ code: 0, stderr: "" });
+  expect(await runInProcess(["check", "--strict"], { cwd })).toMatchObject({ code: 0, stderr: "" });
 });
 
 // The package ships the examples without the source.

@@ -3,10 +3,9 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { onTestFinished } from "vitest";
 import { packageFile } from "../../infra/package-files.ts";
+import { isolateEnvironment } from "../cli/run-cli.ts";
 import { getObserverArguments } from "../support/iam/children.ts";
 import type { DefaultRole } from "../support/iam/observer.ts";
-import { speedVariables } from "../support/speed-variables.ts";
-import { unusedEndpoint } from "../support/unused-endpoint.ts";
 
 interface RunningExample {
   readonly child: ChildProcess;
@@ -26,14 +25,7 @@ export function startExample(
   const child = spawn(process.execPath, [...imports, resolve(packageFile("examples"), file)], {
     cwd,
     stdio: ["ignore", "pipe", "inherit"],
-    env: {
-      HOME: cwd,
-      ...speedVariables,
-      AWS_ENDPOINT_URL: unusedEndpoint,
-      AWS_EC2_METADATA_DISABLED: "true",
-      CDK_DISABLE_CLI_TELEMETRY: "true",
-      ...env,
-    },
+    env: { ...isolateEnvironment(cwd), ...env },
   });
   onTestFinished(() => void child.kill("SIGKILL"));
   const chunks: string[] = [];

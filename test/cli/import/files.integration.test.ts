@@ -4,7 +4,8 @@ import { pathToFileURL } from "node:url";
 import { DOMParser } from "@xmldom/xmldom";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { listFaults } from "../../core/config/parse.ts";
-import { createDirectory, runCli } from "../run-cli.ts";
+import { createDirectory } from "../run-cli.ts";
+import { runInProcess } from "../run-in-process.ts";
 import { brokerWithConnector, fixtureDirectory, importXml, readFixture } from "./support.ts";
 
 const fixtures = readdirSync(fixtureDirectory, { recursive: true, encoding: "utf8" }).filter(
@@ -78,11 +79,11 @@ test("the command writes a file that passes check, and does not overwrite it", a
   );
   const cwd = createDirectory({ "us.xml": xml });
   const flags = ["--set", "EU=10.0.0.7", "--peer", "10.0.0.7=eu", "--region", "eu=eu-west-1"];
-  const imported = await runCli(["import", "us.xml", ...flags], { cwd });
+  const imported = await runInProcess(["import", "us.xml", ...flags], { cwd });
   expect(imported.stdout).toMatch(/2 +carried +networkConnector: connector NC from us to eu/);
   expect(imported.stdout).toContain("\n  spanmq gateway --broker us --stomp-port 7\n");
-  expect(await runCli(["check"], { cwd })).toMatchObject({ code: 0 });
-  const again = await runCli(["import", "us.xml"], { cwd });
+  expect(await runInProcess(["check"], { cwd })).toMatchObject({ code: 0 });
+  const again = await runInProcess(["import", "us.xml"], { cwd });
   expect(again).toMatchObject({ code: 1, stderr: expect.stringContaining("--force") });
   expect(readFileSync(join(cwd, "network.jsonc"), "utf8")).toContain("eu-west-1");
 });
@@ -132,7 +133,7 @@ describe("large input", () => {
     const elements = repeat(250, (index) => element.replace("#", String(index)));
     const cwd = createDirectory({ "a.xml": `<broker><${list}>${elements}</${list}></broker>` });
 
-    const { code, stdout, stderr } = await runCli(["import", "a.xml"], { cwd });
+    const { code, stdout, stderr } = await runInProcess(["import", "a.xml"], { cwd });
 
     expect(code).toBe(1);
     expect(stderr).toMatch(new RegExp(`correct network.jsonc .*${limit}`, "s"));
