@@ -63,11 +63,10 @@ export async function saveScreenshot(page: Page, name: string): Promise<void> {
 }
 
 function findChromium(): string {
-  const candidates = (process.env.PATH ?? "")
-    .split(delimiter)
-    .flatMap((folder) =>
-      ["chromium", "chromium-browser", "google-chrome"].map((name) => join(folder, name)),
-    );
+  // The headless shell has no window to draw, so it needs less than half the CPU time.
+  const names = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
+  const folders = (process.env.PATH ?? "").split(delimiter);
+  const candidates = names.flatMap((name) => folders.map((folder) => join(folder, name)));
   const found = process.env.CHROMIUM ?? candidates.find(existsSync);
   if (found) return found;
   throw new Error("Install Chromium, or set CHROMIUM to the path of its executable.");
