@@ -33,19 +33,17 @@ export const limits = {
   /** CPU to encode and decode 256 KB. The limit is the greater of these two. */
   binaryBodyMs: { goal: 3, floor: 3 },
   binaryToBuffer: { goal: 5, floor: 5 },
-  /** Dispatch's CPU, relative to version 0.7. */
-  firstInvocationToBaseline: { goal: 0.4, floor: 0.4 },
-  drainCpuToBaseline: { goal: 0.5, floor: 0.5 },
+  /** Dispatch's CPU, relative to a function that moves as many messages with the SDK alone. */
+  firstInvocationToSdk: toRegressionLimit(1.15),
+  drainCpuToSdk: toRegressionLimit(1.5),
   /** CPU to import, connect and send once, relative to the SQS SDK alone. */
   coldStartRatio: { goal: 1.75, floor: 1.75 },
-  /** CPU to load the README's handler as deployed and handle a message, relative to version 0.8. */
-  handlerToBaseline: toRegressionLimit(0.92),
-  /** The same, relative to a Powertools batch handler that makes one SQS call. */
+  /** CPU to load the README's handler and handle a message, relative to a Powertools handler. */
   handlerToPowertools: toRegressionLimit(1.75),
-  /** The same for a handler with its own DynamoDB client, relative to version 0.9. */
-  ownClientHandlerToBaseline: { goal: 1, floor: 1 },
-  /** CPU to import `spanmq/testing` and start two brokers, relative to version 0.4. */
-  localStartRatio: toRegressionLimit(0.45),
+  /** The same for a handler with its own DynamoDB client. */
+  ownClientHandlerToPowertools: toRegressionLimit(1.9),
+  /** CPU to import `spanmq/testing` and start two brokers, relative to importing three SDK clients. */
+  localStartToSdk: toRegressionLimit(20),
   /** CPU to start `spanmq dev`, without the app's own command, relative to `spanmq local`. */
   devStartRatio: { goal: 2, floor: 2 },
   /** The time from an edit to the next answer, relative to a start. */
@@ -111,9 +109,9 @@ export const limits = {
   smallStandbyMegabytes: { goal: 512, floor: 512 },
   /** Modelled messages a second. */
   catchUpPerSecond: { goal: 2_000, floor: 1_000 },
-  /** For 200,000 messages, and relative to version 0.7. */
+  /** For 200,000 messages, and relative to the default `catchUpRate`. */
   largeCatchUpPerSecond: { goal: 2_000, floor: 1_400 },
-  catchUpToBaseline: { goal: 2, floor: 2 },
+  catchUpToDefaultRate: toRegressionLimit(0.9),
   /** For 500,000 messages, with a whole core and a raised `catchUpRate`. */
   raisedCatchUpPerSecond: { goal: 10_000, floor: 10_000 },
   /** With the same setting, while an audit table takes only 4,000 writes a second. */
@@ -122,7 +120,7 @@ export const limits = {
   quietQueueRatio: { goal: 2, floor: 2 },
   /** One group of a FIFO topic. */
   fifoGroupPerSecond: { goal: 35, floor: 21 },
-  /** One group of a FIFO queue. The goal is 1.6 times the rate of version 0.6 within a broker. */
+  /** One group of a FIFO queue. */
   fifoQueueGroupPerSecond: { goal: 59, floor: 34 },
   /** Batches of one, with all of Lambda's default concurrency. */
   busyQueuePerSecond: { goal: 10_000, floor: 10_000 },
@@ -160,10 +158,10 @@ export const limits = {
   deferredToCommit: { goal: 20, floor: 20 },
   deferredToActiveMq: { goal: 0.7, floor: 0.7 },
   deferredToFifoCommit: { goal: 5, floor: 5 },
-  /** One FIFO group's rate from producer to consumer, relative to version 0.6. */
-  fifoEndToEndToBaseline: { goal: 1.6, floor: 1.6 },
-  /** The time of a request and its reply through one gateway, relative to version 0.6. */
-  requestToBaseline: { goal: 0.6, floor: 0.6 },
+  /** One FIFO group's rate from producer to consumer, relative to that of synchronous sends. */
+  fifoEndToEndToSend: toRegressionLimit(0.65),
+  /** The time of a request and its reply through one gateway, relative to a synchronous send. */
+  requestToSend: toRegressionLimit(3.1),
   directRequestMs: { goal: 25, floor: 25 },
   /** The gateway's resident memory with 1,000 idle connections of one protocol. */
   gatewayIdleMegabytes: { goal: 300, floor: 300 },
@@ -185,8 +183,6 @@ export const limits = {
   bridgeToCamel: toRegressionLimit(0.24),
   /** The same per CPU second of the bridge's process. */
   bridgeToCamelPerCpuSecond: toRegressionLimit(0.19),
-  /** The standalone bridge's CPU per message to SQS, relative to version 0.5. */
-  bridgeCpuToBaseline: { goal: 0.75, floor: 1 },
   /** The standalone bridge's peak resident memory. */
   bridgeMegabytes: { goal: 200, floor: 220 },
   /** Maximum slowdown of a local queue's median latency while a peer hangs. */
@@ -214,7 +210,7 @@ export const limits = {
 export const fewDestinations = 20;
 export const manyDestinations = 2_000;
 
-/** For a comparison without a goal. The limit is about 20% worse than the measured result. */
+/** For a comparison without a goal. The limit is up to about 20% worse than the result. */
 function toRegressionLimit(limit: number): Limit {
   return { goal: limit, floor: limit };
 }

@@ -81,15 +81,15 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   control     AWS calls of control for each destination, with few of them and with many
   growth      upkeep with ten times the brokers, destinations or clients (ignores --messages)
   cpu         CPU of dispatch alone, with stub ports
-  functions   CPU of the bundles with TLS, beside version 0.7 (ignores --messages; needs git history)
+  functions   CPU of the bundles with TLS, beside the SQS SDK (ignores --messages)
   binary      CPU to encode and decode a binary body, beside Buffer (ignores --messages)
   heap        growth of V8's young generation under the bridge's limit (ignores --messages)
   throughput  messages a second across the embedded link and JMS bridge, beside a bare loop of the SDK
   client      the client's send and consume, beside an SDK loop and sqs-consumer
   linger      batch size and price of independent sends with lingerMs (ignores --messages)
   startup     CPU to import, connect and send once, beside the SQS SDK (ignores --messages)
-  handler     a function's cold start, beside version 0.8 and Powertools (needs git history)
-  local       CPU of startNetwork, beside version 0.4 (ignores --messages; needs git history)
+  handler     a function's cold start, beside Powertools (ignores --messages)
+  local       CPU of startNetwork, beside importing the SDK (ignores --messages)
   dev         the start and 100 edits of spanmq dev, beside spanmq local (needs Linux)
   gateway     each gateway protocol beside the client, its AWS calls and its memory
   activemq    one JMS program through the gateway, beside ActiveMQ (ignores --messages;
@@ -106,7 +106,7 @@ Measures this checkout on this machine, on the embedded emulators: no AWS accoun
   protected   whole cost and latency of a protected message, beside plain SQS (ignores --messages)
   relay       the same from an entry queue, and what a FunctionRelay adds (ignores --messages)
   sidecar     price, latency and memory of spanmq sqs, beside plain SQS (ignores --messages; needs Linux)
-  drain       large backlogs and throttled tables, modelled (ignores --messages; needs git history)
+  drain       large backlogs and throttled tables, modelled (ignores --messages)
   promotion   promotions of up to a million messages, modelled (ignores --messages)
   destinations  promotions of many queues, topics and scheduled messages, modelled (ignores --messages)
   busy        a standby with 2,000 messages a second, 300 destinations and days of history,

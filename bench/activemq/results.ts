@@ -13,9 +13,6 @@ export interface RowResult {
   readonly cpuMicros: number;
 }
 
-/** Version 0.6's best results for the same work, on two cores. */
-const baseline = { fifoPerSecond: 29, requestMs: 93 };
-
 export function toResultRows(results: readonly RowResult[]): string[][] {
   const heading = ["beside ActiveMQ, messages a second", "gateway", "ActiveMQ", "ratio", "limit"];
   return [[...heading, "the gateway's calls a message", "its CPU µs"], ...results.map(toResultRow)];
@@ -63,16 +60,16 @@ export function toTargetFigures(results: readonly RowResult[]): Figure[] {
       atLeast: limits.deferredToFifoCommit,
     },
     {
-      what: `fifo-end-to-end : ${baseline.fifoPerSecond} a second`,
-      value: 1_000 / getMs("fifo-end-to-end") / baseline.fifoPerSecond,
+      what: "fifo-end-to-end : send, in messages a second",
+      value: getMs("send") / getMs("fifo-end-to-end"),
       unit: "times",
-      atLeast: limits.fifoEndToEndToBaseline,
+      atLeast: limits.fifoEndToEndToSend,
     },
     {
-      what: `request : ${baseline.requestMs} ms`,
-      value: getMs("request") / baseline.requestMs,
+      what: "request : send, in milliseconds",
+      value: getMs("request") / getMs("send"),
       unit: "times",
-      atMost: limits.requestToBaseline,
+      atMost: limits.requestToSend,
     },
     {
       what: "request-direct",

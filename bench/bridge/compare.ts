@@ -2,7 +2,6 @@ import { availableParallelism } from "node:os";
 import { buildLibrary } from "../../scripts/package/library.ts";
 import { buildProject } from "../../test/brokers/support/java.ts";
 import type { Figure } from "../model/figures.ts";
-import { compareWithBaseline } from "./baseline.ts";
 import { startBenchmarkBroker } from "./broker.ts";
 import {
   type CamelSetup,
@@ -104,8 +103,7 @@ async function compareToSqs(brokerRun: Run, plan: Plan, log: Log): Promise<Figur
     const peers: Result[] = [];
     for (const setup of [fastestCamel, ...(plan.allPeers ? otherCamels : [])])
       peers.push(await measure(describeCamel(setup), run, log));
-    const baseline = await compareWithBaseline(title, run, { maxInFlight, sqsCallMs });
-    return [...toSqsFigures(title, ours, scaled, peers), ...baseline];
+    return toSqsFigures(title, ours, scaled, peers);
   } finally {
     target.stop();
   }

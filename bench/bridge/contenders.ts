@@ -44,11 +44,7 @@ export function describeSpanMq(mode: string, maxInFlight: number): Contender {
   };
 }
 
-export function describeSpanMqToSqs(
-  maxInFlight: number,
-  processes = 1,
-  command = builtCommand,
-): Contender {
+export function describeSpanMqToSqs(maxInFlight: number, processes = 1): Contender {
   const arn = `arn:aws:sqs:us-east-1:000000000000:${queue}`;
   const mode = "DUPLICATES_OK";
   return {
@@ -63,7 +59,6 @@ export function describeSpanMqToSqs(
         mode,
         maxInFlight,
         processes,
-        command,
       }),
   };
 }
@@ -73,12 +68,11 @@ interface SpanMqSetup {
   readonly mode: string;
   readonly maxInFlight: number;
   readonly processes: number;
-  readonly command?: string;
 }
 
 async function startSpanMq(
   { amqpPort }: BenchmarkBroker,
-  { target, mode, maxInFlight, processes, command = builtCommand }: SpanMqSetup,
+  { target, mode, maxInFlight, processes }: SpanMqSetup,
 ): Promise<RunningBridge> {
   const file = {
     name: "bench",
@@ -91,7 +85,7 @@ async function startSpanMq(
   };
   const env = { AWS_ACCESS_KEY_ID: "test", AWS_SECRET_ACCESS_KEY: "test" };
   const children = Array.from({ length: processes }, () =>
-    startBridgeProcess(file, { command, env }),
+    startBridgeProcess(file, { command: builtCommand, env }),
   );
   return {
     pids: children.map(({ pid }) => pid),

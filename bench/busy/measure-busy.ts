@@ -44,8 +44,7 @@ export async function measureBusy(
   using cleanUp = new DisposableStack();
   const folder = mkdtempSync(join(tmpdir(), "spanmq-busy-"));
   cleanUp.defer(() => rmSync(folder, { recursive: true }));
-  const checkout = join(import.meta.dirname, "../..");
-  const bundle = buildBundle(checkout, "standby", join(folder, "standby.mjs"));
+  const bundle = await buildBundle("functions/standby.entry.ts", folder);
   const mix = { ...mainMix, perSecond: rate };
   const measures: Record<CaseName, () => Promise<Figure[]>> = {
     "mix-folds": () => measureMixFolds(bundle, mix, log),

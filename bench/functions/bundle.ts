@@ -1,11 +1,12 @@
-import { execFileSync } from "node:child_process";
+import { basename, join } from "node:path";
+import { build } from "esbuild";
+import { packageFile } from "../../infra/package-files.ts";
+import { handlerBuildOptions } from "../../scripts/bundles.ts";
 
-/** Uses the build options of the source in `cwd`. */
-export function buildBundle(cwd: string, handler: string, outfile: string): string {
-  const options = JSON.stringify({ entryPoints: [`functions/${handler}.entry.ts`], outfile });
-  const script = `import { build } from "esbuild";
-    import { handlerBuildOptions } from "./scripts/bundles.ts";
-    await build({ ...handlerBuildOptions, ...${options} });`;
-  execFileSync(process.execPath, ["--input-type=module", "--eval", script], { cwd });
+/** Bundles an entry file as the package's handlers are bundled, and returns the bundle's path. */
+export async function buildBundle(entry: string, folder: string): Promise<string> {
+  const outfile = join(folder, `${basename(entry, ".ts")}.mjs`);
+  const absWorkingDir = packageFile(".");
+  await build({ ...handlerBuildOptions, absWorkingDir, entryPoints: [entry], outfile });
   return outfile;
 }

@@ -1,5 +1,6 @@
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkOutRelease } from "../harness/release.ts";
 import { limits } from "../limits.ts";
 import { median } from "../median.ts";
 import type { Figure } from "../model/figures.ts";
@@ -12,20 +13,17 @@ import {
   samplePromotion,
 } from "./workloads.ts";
 
-const version = "0.7";
-
 /** Measures the CPU time of the packaged functions, and derives the model's constants from it. */
 export async function measureFunctions(log: (line: string) => void): Promise<Figure[]> {
-  using folder = checkOutRelease(version);
-  const checkout = join(import.meta.dirname, "../..");
-  log(`measuring the CPU of dispatch's bundle, beside version ${version}`);
+  using folder = mkdtempDisposableSync(join(tmpdir(), "spanmq-bench-"));
+  log("measuring the CPU of dispatch's bundle, beside the SQS SDK alone");
   const dispatch = await sampleDispatch({
-    ours: buildBundle(checkout, "dispatch", join(folder.path, "ours.mjs")),
-    baseline: buildBundle(folder.path, "dispatch", join(folder.path, "baseline.mjs")),
+    ours: await buildBundle("functions/dispatch.entry.ts", folder.path),
+    sdk: await buildBundle("bench/functions/plain-sdk.entry.ts", folder.path),
   });
   log("measuring the CPU of the standby's bundle in a promotion");
   const promotion = await samplePromotion(
-    buildBundle(checkout, "standby", join(folder.path, "standby.mjs")),
+    await buildBundle("functions/standby.entry.ts", folder.path),
   );
   return [...describeDispatch(dispatch), ...deriveConstants(dispatch, promotion)];
 }
@@ -33,14 +31,14 @@ export async function measureFunctions(log: (line: string) => void): Promise<Fig
 function describeDispatch({ coldStarts, single, full, drains }: DispatchSamples): Figure[] {
   const compare = (
     what: string,
-    getMs: (side: keyof typeof drains) => number,
+    getMs: (side: keyof typeof coldStarts) => number,
     limit: Pick<Figure, "atMost"> = {},
   ): Figure[] => [
     toFigure(what, getMs("ours")),
-    toFigure(`${what}, in version ${version}`, getMs("baseline")),
+    toFigure(`${what}, with the SDK alone`, getMs("sdk")),
     {
-      what: `${what}, relative to that version`,
-      value: getMs("ours") / getMs("baseline"),
+      what: `${what}, relative to the SDK alone`,
+      value: getMs("ours") / getMs("sdk"),
       unit: "times",
       ...limit,
     },
@@ -50,31 +48,31 @@ function describeDispatch({ coldStarts, single, full, drains }: DispatchSamples)
     ...compare(
       "its first invocation",
       (side) => median(coldStarts[side].map(({ firstMs }) => firstMs)),
-      { atMost: limits.firstInvocationToBaseline },
+      { atMost: limits.firstInvocationToSdk },
     ),
     toFigure("a warm invocation with one message", getMean(single).cpuMs),
     toFigure("a warm invocation with ten messages", getMean(full).cpuMs),
     ...compare(
       "a drain, per message",
       (side) => getMean(drains[side]).cpuMs / getMean(drains[side]).sentMessages,
-      { atMost: limits.drainCpuToBaseline },
+      { atMost: limits.drainCpuToSdk },
     ),
   ];
 }
 
 /**
- * The two versions' drains move the same messages with different numbers of calls, which gives the
+ * Full and half batches move the same messages with different numbers of calls, which gives the
  * cost of a call. Each further constant is what the earlier ones leave unexplained.
  */
 function deriveConstants(
   { single, full, drains }: DispatchSamples,
   { samples, ownMs }: PromotionSamples,
 ): Figure[] {
-  const [ours, baseline] = [getMean(drains.ours), getMean(drains.baseline)];
-  const callMs = (baseline.cpuMs - ours.cpuMs) / (baseline.calls - ours.calls);
+  const [sdk, halves] = [getMean(drains.sdk), getMean(drains.halves)];
+  const callMs = (halves.cpuMs - sdk.cpuMs) / (halves.calls - sdk.calls);
   const getMessageMs = ({ cpuMs, calls, sentMessages }: Sample): number =>
     (cpuMs - calls * callMs) / sentMessages;
-  const messageMs = getMessageMs(ours);
+  const messageMs = getMessageMs(getMean(drains.ours));
   const batch = getMean([...single, ...full]);
   const invocationMs = batch.cpuMs - batch.calls * callMs - batch.sentMessages * messageMs;
   const promotion = getMean(samples);

@@ -9,32 +9,43 @@ import { createBodies, produce, verifyDelivery } from "../model/traffic.ts";
 import { body } from "../standby/network.ts";
 import { runPromotion } from "../standby/promotion.ts";
 import { type Diversion, divert } from "./divert.ts";
-import { type Sample, startInstance } from "./instance.ts";
+import { type Instance, type Sample, startInstance } from "./instance.ts";
+import type { PlainMove } from "./plain-sdk.entry.ts";
 
-export interface Versions<T> {
+/** Dispatch, and the function of plain-sdk.entry.ts. */
+export interface Sides<T> {
   readonly ours: T;
-  readonly baseline: T;
+  readonly sdk: T;
 }
 
 export interface DispatchSamples {
-  readonly coldStarts: Versions<{ readonly initMs: number; readonly firstMs: number }[]>;
+  readonly coldStarts: Sides<{ readonly initMs: number; readonly firstMs: number }[]>;
   /** The sender's and the receiver's invocations. */
   readonly single: readonly Sample[];
   readonly full: readonly Sample[];
-  readonly drains: Versions<Sample[]>;
+  /** In `halves`, the SDK's function moves batches of five. */
+  readonly drains: Sides<Sample[]> & { readonly halves: Sample[] };
 }
 
-const versions = ["ours", "baseline"] as const;
 const queue = "remote";
 const coldRounds = 5;
 /** As many again warm the instance up. */
 const measuredBatches = 100;
 const drainRounds = 2;
 const drainedMessages = 4_000;
+/** Its calls overlap about as much as a drain's, so the host's load affects both alike. */
+const plainMove: PlainMove = {
+  from: us.queueUrl("plain-from"),
+  to: us.queueUrl("plain-to"),
+  batchSize: 10,
+  loops: 25,
+};
 const promotedMessages = 10_000;
 
-export async function sampleDispatch(bundles: Versions<string>): Promise<DispatchSamples> {
+export async function sampleDispatch(bundles: Sides<string>): Promise<DispatchSamples> {
   const { cloud, environment, now, ...samples } = await runOnModelNetwork(async ({ cloud }) => {
+    for (const QueueName of ["plain-from", "plain-to"])
+      callSqs(cloud, "CreateQueue", { QueueName });
     const cold = await sampleColdStarts(cloud, bundles);
     await using warm = divert(cloud, bundles.ours, (name) => name.endsWith("-dispatch"));
     const sampleBatches = async (size: number): Promise<Sample[]> => {
@@ -70,60 +81,76 @@ export async function samplePromotion(bundle: string): Promise<PromotionSamples>
   return { samples: standby?.takeSamples() ?? [], ownMs: ownCpuMs };
 }
 
-async function sampleColdStarts(cloud: ModelCloud, bundles: Versions<string>) {
-  const coldStarts: DispatchSamples["coldStarts"] = { ours: [], baseline: [] };
+async function sampleColdStarts(cloud: ModelCloud, bundles: Sides<string>) {
+  const coldStarts: DispatchSamples["coldStarts"] = { ours: [], sdk: [] };
   let environment: Environment = {};
-  for (let round = 0; round < coldRounds; round += 1) {
-    for (const version of versions) {
-      cloud.divertInvocation = (variables, event) => {
-        if (!JSON.stringify(event).includes(us.ingressQueue)) return undefined;
-        environment = variables;
-        return cloud.withClockStopped(async () => {
-          await using instance = await startInstance(bundles[version], variables, cloud.perform);
-          const result = await instance.invoke(event);
-          for (const { cpuMs } of instance.samples)
-            coldStarts[version].push({ initMs: instance.initMs, firstMs: cpuMs });
-          return result;
-        });
-      };
-      await sendBatches(cloud, 1, 1);
-    }
+  async function startCold(side: keyof typeof bundles, event: unknown): Promise<unknown> {
+    await using instance = await startInstance(bundles[side], environment, cloud.perform);
+    const result = await instance.invoke(event);
+    for (const { cpuMs } of instance.samples)
+      coldStarts[side].push({ initMs: instance.initMs, firstMs: cpuMs });
+    return result;
   }
+  cloud.divertInvocation = (variables, event) => {
+    if (!JSON.stringify(event).includes(us.ingressQueue)) return undefined;
+    environment = variables;
+    return cloud.withClockStopped(async () => {
+      fillQueue(cloud, plainMove.from, 1);
+      await startCold("sdk", { ...plainMove, loops: 1 });
+      return startCold("ours", event);
+    });
+  };
+  for (let round = 0; round < coldRounds; round += 1) await sendBatches(cloud, 1, 1);
   return { coldStarts, environment };
 }
 
 /** Runs after the network has stopped, so that no receiver competes for the machine. */
 async function sampleDrains(
   cloud: ModelCloud,
-  bundles: Versions<string>,
+  bundles: Sides<string>,
   environment: Environment,
   now: number,
-): Promise<Versions<Sample[]>> {
+): Promise<DispatchSamples["drains"]> {
   await using ours = await startInstance(bundles.ours, environment, cloud.perform);
-  await using baseline = await startInstance(bundles.baseline, environment, cloud.perform);
+  await using sdk = await startInstance(bundles.sdk, environment, cloud.perform);
+  await using halves = await startInstance(bundles.sdk, environment, cloud.perform);
   const request = toWireDrainRequest({
     queue: { to: "queue", destination: { kind: "queue", name: queue } },
     drainId: "bench",
     counter: 0,
     viewRevision: 0,
   });
-  for (let round = 0; round <= drainRounds; round += 1) {
-    for (const instance of [ours, baseline]) {
-      const arrivals = cloud.watch(inboundUrls.standard.replace(/.*\//, ""));
-      fillBacklog(cloud);
-      await instance.invoke(request, now);
-      if (arrivals.length !== drainedMessages)
-        throw new Error(`A drain moved ${arrivals.length} of ${drainedMessages} messages.`);
-    }
+  async function drain(
+    instance: Instance,
+    event: object,
+    { from, to }: Pick<PlainMove, "from" | "to">,
+  ): Promise<void> {
+    const arrivals = cloud.watch(to.replace(/.*\//, ""));
+    fillQueue(cloud, from, drainedMessages);
+    await instance.invoke(event, now);
+    if (arrivals.length !== drainedMessages)
+      throw new Error(`A drain moved ${arrivals.length} of ${drainedMessages} messages.`);
   }
-  return { ours: ours.samples.slice(1), baseline: baseline.samples.slice(1) };
+  const overLink = { from: us.queueUrl(us.queue(queue)), to: inboundUrls.standard };
+  for (let round = 0; round <= drainRounds; round += 1) {
+    await drain(ours, request, overLink);
+    await drain(sdk, plainMove, plainMove);
+    await drain(halves, { ...plainMove, batchSize: 5 }, plainMove);
+  }
+  return {
+    ours: ours.samples.slice(1),
+    sdk: sdk.samples.slice(1),
+    halves: halves.samples.slice(1),
+  };
 }
 
-function fillBacklog({ perform }: ModelCloud): void {
-  const QueueUrl = us.queueUrl(us.queue(queue));
-  const call = { service: "sqs", region: us.location.region, operation: "SendMessage" };
-  for (const MessageBody of createBodies(body, drainedMessages))
-    perform({ ...call, input: { QueueUrl, MessageBody } });
+function fillQueue(cloud: ModelCloud, QueueUrl: string, count: number): void {
+  for (const MessageBody of createBodies(body, count))
+    callSqs(cloud, "SendMessage", { QueueUrl, MessageBody });
+}
+
+function callSqs({ perform }: ModelCloud, operation: string, input: object): void {
+  perform({ service: "sqs", region: us.location.region, operation, input });
 }
 
 async function sendBatches(cloud: ModelCloud, count: number, size: number): Promise<void> {

@@ -1,22 +1,13 @@
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { maxBatchEntries } from "../../aws/transport/batches.ts";
 import { toBatches } from "../../core/batches.ts";
+import { getCatchUpRate } from "../../core/broker/backlog/catch-up.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { sleep } from "../../test/support/virtual-aws/running-clock.ts";
-import { checkOutRelease } from "../harness/release.ts";
 import { limits } from "../limits.ts";
 import { assumptions } from "./assumptions.ts";
 import type { Arrival, ModelCloud } from "./aws/cloud.ts";
 import type { Figure } from "./figures.ts";
-import {
-  eu,
-  inboundUrls,
-  type ModelNetwork,
-  type NetworkOptions,
-  runOnModelNetwork,
-  us,
-} from "./network.ts";
+import { eu, inboundUrls, type ModelNetwork, runOnModelNetwork, us } from "./network.ts";
 import { livePerSecond, maxSlowdown, measureLatencyMs } from "./scenarios.ts";
 import {
   createBodies,
@@ -35,7 +26,6 @@ const catchUpRate = 16_000;
 const memorySize = assumptions.memoryMbPerCore;
 const byDefault = defineNetwork();
 const raised: NetworkInput = { ...defineNetwork({ catchUpRate }), deployment: { memorySize } };
-const baselineVersion = "0.7";
 
 /** These messages pass the ingress while the link is down. The others skip it, to save CPU. */
 const routedCount = 1_000;
@@ -50,28 +40,22 @@ interface Drained {
   readonly throttledCalls: number;
 }
 
-/** Drains one queue with default settings, with this version's handlers and with a release's. */
+/** Drains one queue with default settings. */
 export async function modelDefaultDrain(count: number): Promise<Figure[]> {
-  using release = checkOutRelease(baselineVersion);
-  const load = (entry: string) => import(pathToFileURL(join(release.path, entry)).href);
-  const { arrivals, healthyMs, liveMs } = await runDrain(count, { configuration: byDefault });
+  const { arrivals, healthyMs, liveMs } = await runDrain(count, byDefault);
   const rate = getArrivalRate(arrivals);
-  const baseline = await runDrain(count, { configuration: byDefault, load });
-  const baselineRate = getArrivalRate(baseline.arrivals);
-  const unit = "messages/s";
   return [
     {
       what: `draining ${count} messages`,
       value: rate,
-      unit,
+      unit: "messages/s",
       atLeast: limits.largeCatchUpPerSecond,
     },
-    { what: `the same in version ${baselineVersion}`, value: baselineRate, unit },
     {
-      what: "its rate, relative to that version",
-      value: rate / baselineRate,
+      what: "its rate, relative to the default catchUpRate",
+      value: rate / getCatchUpRate(undefined),
       unit: "times",
-      atLeast: limits.catchUpToBaseline,
+      atLeast: limits.catchUpToDefaultRate,
     },
     {
       what: "p99 latency of live messages with default settings",
@@ -84,9 +68,7 @@ export async function modelDefaultDrain(count: number): Promise<Figure[]> {
 
 /** Drains one queue over a link with a whole core and a raised `catchUpRate`, beside live messages. */
 export async function modelLargeDrain(count: number): Promise<Figure[]> {
-  const { arrivals, healthyMs, liveMs, throttledCalls } = await runDrain(count, {
-    configuration: raised,
-  });
+  const { arrivals, healthyMs, liveMs, throttledCalls } = await runDrain(count, raised);
   return [
     {
       what: `draining ${count} messages with ${memorySize} MB and a catchUpRate of ${catchUpRate}`,
@@ -118,11 +100,7 @@ export async function modelThrottledDrain(
   side: "sender" | "receiver",
 ): Promise<Figure[]> {
   const { auditTable } = side === "sender" ? us : eu;
-  const { arrivals, liveMs, throttledCalls } = await runDrain(
-    count,
-    { configuration: raised },
-    auditTable,
-  );
+  const { arrivals, liveMs, throttledCalls } = await runDrain(count, raised, auditTable);
   const subject = `with a throttled table at the ${side}`;
   return [
     {
@@ -139,7 +117,7 @@ export async function modelThrottledDrain(
 /** Throws unless every message arrives exactly once, and none becomes a dead letter. */
 function runDrain(
   count: number,
-  options: NetworkOptions,
+  configuration: NetworkInput,
   throttledTable?: string,
 ): Promise<Drained> {
   const scenario = async (network: ModelNetwork): Promise<Drained> => {
@@ -173,7 +151,7 @@ function runDrain(
       throttledCalls: [...cloud.dynamoDb.throttled.values()].reduce((sum, calls) => sum + calls, 0),
     };
   };
-  return runOnModelNetwork(scenario, options);
+  return runOnModelNetwork(scenario, { configuration });
 }
 
 async function refillBacklog(cloud: ModelCloud, bodies: readonly string[]): Promise<void> {

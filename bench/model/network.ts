@@ -69,8 +69,6 @@ export interface NetworkOptions {
   readonly batchSize?: number;
   /** Another network named `model`, with the brokers `us` and `eu` in the same regions. */
   readonly configuration?: NetworkInput;
-  /** Loads other handlers, such as those of a release. @default those of this checkout */
-  readonly load?: typeof loadHandler;
   /** The names of SQS queues that exist in the region of `us` before the deployment. */
   readonly existingQueues?: readonly string[];
   /** How many times as long all CPU work takes. @default 1 */
@@ -130,12 +128,7 @@ function synthesiseStacks(input: NetworkInput): readonly Stack[] {
 async function deployStack(
   { cloud, eventSources }: ModelNetwork,
   stack: Stack,
-  {
-    load = loadHandler,
-    slowdown = 1,
-    quota = assumptions.regionConcurrency,
-    ...options
-  }: NetworkOptions,
+  { slowdown = 1, quota = assumptions.regionConcurrency, ...options }: NetworkOptions,
 ): Promise<void> {
   const { functions } = cloud;
   const { name: stackName, region } = stack;
@@ -145,7 +138,7 @@ async function deployStack(
     functions,
     clients: clientsFor(endpoints, region),
     environment: environmentFor(endpoints, region),
-    load: (entry) => loadInRegion(cloud, entry, stack, load, slowdown),
+    load: (entry) => loadInRegion(cloud, entry, stack, slowdown),
     providers: new Map(),
     sources: [],
     schedules: [],
@@ -166,7 +159,6 @@ async function loadInRegion(
   cloud: ModelCloud,
   entry: string,
   { region, template }: Stack,
-  load: typeof loadHandler,
   slowdown: number,
 ): Promise<HandlerModule> {
   const resource = Object.values(template.Resources).find(
@@ -174,7 +166,7 @@ async function loadInRegion(
   );
   const memoryMb = Number(resource?.Properties?.MemorySize);
   const effectiveMb = Math.min(memoryMb, assumptions.memoryMbPerCore) / slowdown;
-  const module = await load(entry);
+  const module = await loadHandler(entry);
   return {
     async create(variables) {
       const environment = { ...variables, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(memoryMb) };

@@ -1,23 +1,24 @@
 import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
+import { packageFile } from "../../infra/package-files.ts";
+import { buildLibrary } from "../../scripts/package/library.ts";
 
-/** Builds a checkout, and copies its package into a project. */
-export function installPackage(checkout: string, project: string): void {
+/** Builds the package, and copies it into a project. */
+export function installPackage(project: string): void {
   // This leaves out the API reference, which is slow to build.
   const env = { ...process.env, npm_command: "ci" };
-  execFileSync(process.execPath, ["scripts/package.ts"], { cwd: checkout, env });
-  copyPackage(checkout, project);
+  execFileSync(process.execPath, [packageFile("scripts/package.ts")], { env });
+  copyPackage(project);
 }
 
 /** Like `installPackage`, but builds only the library's modules. */
-export function installLibrary(checkout: string, project: string): void {
-  const script = 'await (await import("./scripts/package/library.ts")).buildLibrary();';
-  execFileSync(process.execPath, ["--input-type=module", "--eval", script], { cwd: checkout });
-  copyPackage(checkout, project);
+export async function installLibrary(project: string): Promise<void> {
+  await buildLibrary();
+  copyPackage(project);
 }
 
-function copyPackage(checkout: string, project: string): void {
+function copyPackage(project: string): void {
   for (const name of ["package.json", "cdk.json", "dist"])
-    cpSync(join(checkout, name), join(project, "node_modules/spanmq", name), { recursive: true });
+    cpSync(packageFile(name), join(project, "node_modules/spanmq", name), { recursive: true });
 }

@@ -48,7 +48,7 @@ export async function measureDev(log: (line: string) => void): Promise<Figure[]>
   for (const name of ["app.ts", "cdk.json", "network.jsonc", "package.json", "src"])
     cpSync(packageFile(`examples/orders/${name}`), join(project, name), { recursive: true });
   writeFileSync(join(project, "package-lock.json"), "{}");
-  installPackage(packageFile("."), project);
+  installPackage(project);
 
   const starts: Record<"local" | "dev", Start[]> = { local: [], dev: [] };
   for (let round = 1; round <= rounds; round += 1) {

@@ -12,7 +12,6 @@ import { toSqsEvent } from "../../local/lambda/sqs-event.ts";
 import { startNetwork } from "../../local/network.ts";
 import type { LocalNetwork } from "../../local/network-api.ts";
 import { accountId } from "../../local/resources/resource-type.ts";
-import { checkOutRelease } from "../harness/release.ts";
 import { limits } from "../limits.ts";
 import { median } from "../median.ts";
 import type { Figure } from "../model/figures.ts";
@@ -24,9 +23,6 @@ interface BundledFunction {
   readonly variables: Environment;
 }
 
-const version = "0.8";
-/** A handler with its own DynamoDB client must not start more slowly than in this version. */
-const ownClientVersion = "0.9";
 const rounds = 21;
 const region = "us-east-1";
 const queueName = "spanmq-bench-a-q-orders-new";
@@ -34,56 +30,37 @@ const programs = join(import.meta.dirname, "handlers");
 
 /** Measures the CPU time to load the README's handler as it is deployed, and to handle a message. */
 export async function measureHandler(log: (line: string) => void): Promise<Figure[]> {
-  log(
-    `bundling the README's handler with this package and versions ${version} and ${ownClientVersion}`,
-  );
-  using release = checkOutRelease(version);
-  using ownClientRelease = checkOutRelease(ownClientVersion);
+  log("bundling the README's handler, one with its own DynamoDB client, and one with Powertools");
   using folder = mkdtempDisposableSync(join(tmpdir(), "spanmq-bench-"));
-  // Both projects find this checkout's dependencies in their parent folder.
+  // The project finds this checkout's dependencies in its parent folder.
   symlinkSync(packageFile("node_modules"), join(folder.path, "node_modules"), "junction");
-  const functions = [
-    ...bundleFunctions(release.path, join(folder.path, "baseline"), ["spanmq"]),
-    ...bundleFunctions(packageFile("."), join(folder.path, "current"), [
-      "spanmq",
-      "powertools",
-      "dynamodb",
-    ]),
-    ...bundleFunctions(ownClientRelease.path, join(folder.path, "own-client"), ["dynamodb"]),
-  ];
+  const names = ["spanmq", "dynamodb", "powertools"];
+  const functions = await bundleFunctions(join(folder.path, "project"), names);
   log(`measuring ${rounds} cold starts of each`);
-  const [baseline = [], current = [], powertools = [], ownClient = [], ownClientBaseline = []] =
-    await sampleColdStarts(functions);
-  const compare = (other: number[], samples = current): number =>
-    median(samples.map((ms, round) => ms / (other[round] as number)));
+  const [plain = [], ownClient = [], powertools = []] = await sampleColdStarts(functions);
+  const compare = (samples: number[]): number =>
+    median(samples.map((ms, round) => ms / (powertools[round] as number)));
   return [
-    { what: "CPU to load a handler and handle a message", value: median(current), unit: "ms" },
-    { what: `the same in version ${version}`, value: median(baseline), unit: "ms" },
+    { what: "CPU to load a handler and handle a message", value: median(plain), unit: "ms" },
     { what: "the same with Powertools", value: median(powertools), unit: "ms" },
     {
-      what: `a handler's cold start, relative to version ${version}`,
-      value: compare(baseline),
-      unit: "times",
-      atMost: limits.handlerToBaseline,
-    },
-    {
       what: "a handler's cold start, relative to Powertools",
-      value: compare(powertools),
+      value: compare(plain),
       unit: "times",
       atMost: limits.handlerToPowertools,
     },
     {
-      what: `a handler with its own DynamoDB client, relative to version ${ownClientVersion}`,
-      value: compare(ownClientBaseline, ownClient),
+      what: "a handler with its own DynamoDB client, relative to Powertools",
+      value: compare(ownClient),
       unit: "times",
-      atMost: limits.ownClientHandlerToBaseline,
+      atMost: limits.ownClientHandlerToPowertools,
     },
   ];
 }
 
-/** Bundles handlers with the `SpanMqFunction` of a checkout, in a new project. */
-function bundleFunctions(checkout: string, project: string, names: string[]): BundledFunction[] {
-  installLibrary(checkout, project);
+/** Bundles handlers with `SpanMqFunction`, in a new project. */
+async function bundleFunctions(project: string, names: string[]): Promise<BundledFunction[]> {
+  await installLibrary(project);
   cpSync(programs, project, { recursive: true });
   cpSync(packageFile("package-lock.json"), join(project, "package-lock.json"));
   const options = { cwd: project, encoding: "utf8", stdio: "pipe" } as const;

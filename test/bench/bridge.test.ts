@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { toBaselineFigures } from "../../bench/bridge/baseline.ts";
 import { toArtemisFigures, toSqsFigures } from "../../bench/bridge/figures.ts";
 import type { Result } from "../../bench/bridge/measure.ts";
 import { warmUp } from "../../bench/bridge/warm-up.ts";
@@ -33,19 +32,6 @@ test("compares the rate with the fastest Camel, and CPU with the most efficient 
   expect(listMissedFigures(figures, "goal")).toEqual([
     expect.stringContaining("fastest peer: 0.2 times"),
     expect.stringContaining("most efficient peer: 0.16 times"),
-  ]);
-});
-
-test("reports the median of each round's CPU ratio to the earlier release", () => {
-  const rounds = [
-    { ours: 100, baseline: 200 },
-    { ours: 180, baseline: 300 },
-    { ours: 200, baseline: 250 },
-  ];
-  expect(toBaselineFigures("To SQS", rounds)).toMatchObject([
-    { value: 180, unit: "µs" },
-    { value: 250, unit: "µs" },
-    { value: 0.6, atMost: { goal: 0.75 } },
   ]);
 });
 

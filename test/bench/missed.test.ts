@@ -1,13 +1,11 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { PathCalls } from "../../bench/calls/count-calls.ts";
 import type { ControlCalls } from "../../bench/control/count-control.ts";
-import { type Limit, limits } from "../../bench/limits.ts";
+import type { Limit } from "../../bench/limits.ts";
 import { findMissed } from "../../bench/missed.ts";
 import { report } from "../../bench/report.ts";
 import type { BenchResults } from "../../bench/run.ts";
 import type { Throughput } from "../../bench/throughput/measure-throughput.ts";
-import { packageFile } from "../../infra/package-files.ts";
 
 const machine = { cores: 2, node: "v24.0.0", platform: "linux x64" };
 
@@ -213,10 +211,4 @@ test("the report lists a missed goal whose floor holds", () => {
 test("a feature that saves money misses no floor", () => {
   const costs = [{ name: "larger batches", items: {}, dollars: -0.78 }];
   expect(findMissed({ machine, standby: { figures: [], costs } }, "floor")).toEqual([]);
-});
-
-test("the floor of a handler's cold start accepts the published result, but no regression", () => {
-  const page = readFileSync(packageFile("bench/README.md"), "utf8");
-  const published = Number(/([\d.]+) times the CPU of version 0\.8/.exec(page)?.[1]);
-  expect(limits.handlerToBaseline.floor / published).toBeCloseTo(1.2, 1);
 });
