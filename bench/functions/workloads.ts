@@ -3,6 +3,7 @@ import { toBatches } from "../../core/batches.ts";
 import { toWireDrainRequest } from "../../core/model/events.ts";
 import type { Environment } from "../../local/lambda/functions.ts";
 import { sleep } from "../../test/support/virtual-aws/running-clock.ts";
+import type { Call } from "../model/aws/call.ts";
 import type { ModelCloud } from "../model/aws/cloud.ts";
 import { eu, inboundUrls, runOnModelNetwork, us } from "../model/network.ts";
 import { createBodies, produce, verifyDelivery } from "../model/traffic.ts";
@@ -149,7 +150,7 @@ function fillQueue(cloud: ModelCloud, QueueUrl: string, count: number): void {
     callSqs(cloud, "SendMessage", { QueueUrl, MessageBody });
 }
 
-function callSqs({ perform }: ModelCloud, operation: string, input: object): void {
+function callSqs({ perform }: ModelCloud, operation: string, input: Call["input"]): void {
   perform({ service: "sqs", region: us.location.region, operation, input });
 }
 
