@@ -83,7 +83,7 @@ const startUpMs = 75_000;
 /** As on AWS. The local runtime shortens it, and with it a standby's batching window. */
 const depthLagSeconds = 60;
 
-const stacksByNetwork = new Map<NetworkInput, readonly Stack[]>();
+const stacksByNetwork = new Map<string, readonly Stack[]>();
 
 /** Deploys the network's CloudFormation stacks to a new model cloud, and runs `scenario` on it. */
 export function runOnModelNetwork<T>(
@@ -93,8 +93,9 @@ export function runOnModelNetwork<T>(
   // Log lines would be mixed into the output.
   process.env.POWERTOOLS_LOG_LEVEL ??= "SILENT";
   process.env.POWERTOOLS_METRICS_DISABLED ??= "true";
-  const stacks = stacksByNetwork.get(input) ?? synthesiseStacks(input);
-  stacksByNetwork.set(input, stacks);
+  const key = JSON.stringify(input);
+  const stacks = stacksByNetwork.get(key) ?? synthesiseStacks(input);
+  stacksByNetwork.set(key, stacks);
   return runInModelCloud(async (cloud) => {
     const network: ModelNetwork = { cloud, eventSources: new Map() };
     const { region } = us.location;
