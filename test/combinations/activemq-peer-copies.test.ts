@@ -9,8 +9,8 @@ import {
   allGrants,
   everything,
   ignore,
+  linked,
   login,
-  network,
   prepareWith,
   start,
   virtualQueue,
@@ -372,8 +372,8 @@ it("forwards a target topic's copy with its original, because ActiveMQ may lack 
 });
 
 it("feeds a network subscription from both sides, and forwards its topic", async () => {
-  const { us, deploy, connectPeer, listProblems } = await start();
-  await deploy(prepareNetwork({ ...network, subscriptions: { audit: { topic: "prices" } } }));
+  const { us, deploy, connectPeer, listProblems } = await start(allGrants, {}, linked);
+  await deploy(prepareNetwork({ ...linked, subscriptions: { audit: { topic: "prices" } } }));
   const handled: string[] = [];
   await us.consume("audit", ({ text }) => void handled.push(text));
   const peer = await connectPeer();
@@ -389,7 +389,7 @@ it("feeds a network subscription from both sides, and forwards its topic", async
   expect([peer.listMessages().length, listProblems()]).toEqual([1, []]);
 
   const removed = { audit: { topic: "prices", removed: true } };
-  await deploy(prepareNetwork({ ...network, subscriptions: removed }));
+  await deploy(prepareNetwork({ ...linked, subscriptions: removed }));
   await sleep(120_000);
   expect(peer.listUnsubscribed()).toEqual(["prices"]);
 });

@@ -9,9 +9,9 @@ import { prepareNetwork } from "./enforced-account.ts";
 import {
   allGrants,
   ignore,
+  linked,
   login,
   network,
-  prepared,
   prepareWith,
   start,
   virtualQueue,
@@ -19,7 +19,11 @@ import {
 
 it("works with the gateway's grants, and names the peer to operators", async () => {
   const grants = { send: ["queue://orders"], consume: ["queue://jobs", "topic://prices"] };
-  const { us, admin, gateway, connectPeer, listProblems } = await start(grants, { healthPort: 0 });
+  const { us, admin, gateway, connectPeer, listProblems } = await start(
+    grants,
+    { healthPort: 0 },
+    linked,
+  );
   const handled: string[] = [];
   await us.consume("orders", ({ text }) => void handled.push(text));
   const peer = await connectPeer();
@@ -177,7 +181,7 @@ it("applies the login's rights in both directions", async () => {
 });
 
 it("skips each destination that cannot cross, and says why once", async () => {
-  const { us, admin, connectPeer, listProblems } = await start();
+  const { us, admin, connectPeer, listProblems } = await start(allGrants, {}, linked);
   for (const queue of ["orders", "unaudited", "ledger.fifo"]) await us.consume(queue, ignore);
   const peer = await connectPeer({ properties: { excludedDestinations: "[queue://jobs.secret]" } });
   for (const queue of ["ledger.fifo", "unknown", "jobs.>", "jobs.secret"]) peer.addConsumer(queue);
@@ -210,7 +214,7 @@ it("does not advise a higher TTL to a broker of a full mesh", async () => {
 });
 
 it("warns of ignored options, and of the set-ups that duplicate messages", async () => {
-  const { us, connectPeer, startGateway, listProblems } = await start();
+  const { us, connectPeer, startGateway, listProblems } = await start(allGrants, {}, linked);
   await us.subscribeDurable("prices", "audit", ignore);
   const properties = {
     useVirtualDestSubs: "true",
@@ -427,7 +431,7 @@ it("answers a denied topic's messages, so that the rest of its wildcard continue
 });
 
 it("forwards a message from another broker before a poller's third poll", async () => {
-  const { connectPeer, grant } = await start();
+  const { connectPeer, grant } = await start(allGrants, {}, linked);
   await (await grant("producer", allGrants).connect("eu")).send("jobs", "job");
   const peer = await connectPeer();
   await sleep(10_300);
@@ -536,10 +540,7 @@ it("follows a deployment while the consumers on both sides stay the same", async
     destinationPolicies: network.defaults.destinationPolicies.slice(0, 1),
   };
   const composite = { compositeTopic: "prices", forwardTo: ["queue://jobs"], forwardOnly: false };
-  const brokers = {
-    ...network.brokers,
-    us: { ...network.brokers.us, virtualDestinations: [composite] },
-  };
+  const brokers = { us: { ...network.brokers.us, virtualDestinations: [composite] } };
   await deploy(prepareNetwork({ ...network, defaults, brokers }));
   await us.send("declared", "job");
   await us.publish("prices", "price");
@@ -608,7 +609,7 @@ it("keeps the peer's durable subscription when a deployment stops creating its t
   await us.publish("rates", "owed");
   await sleep(10_000);
 
-  await deploy(prepared);
+  await deploy(prepareNetwork(network));
   await sleep(120_000);
   for (const message of peer.listMessages()) peer.answer(message, "the store is full");
   await sleep(120_000);

@@ -32,19 +32,21 @@ export const network = {
       { destination: "topic://news", enableAudit: false },
     ],
   },
-  brokers: {
-    us: { region: regions.us, autoCreateDestinations: [], useVirtualDestSubs: true },
-    eu: { region: regions.eu },
-  },
+  brokers: { us: { region: regions.us, autoCreateDestinations: [], useVirtualDestSubs: true } },
+};
+/** A second broker makes a test several times as costly. */
+export const linked = {
+  ...network,
+  brokers: { ...network.brokers, eu: { region: regions.eu } },
   links: ["us <-> eu"],
 };
-export const prepared = prepareNetwork(network);
 
 export async function start(
   grants: GrantSelection = allGrants,
   options: Partial<GatewayOptions> = {},
+  input: object = network,
 ) {
-  const account = await startEnforcedAccount(prepared);
+  const account = await startEnforcedAccount(prepareNetwork(input));
   const role = account.grant("gateway", grants);
   const application = account.grant("application", allGrants);
   const operator = account.grant("operator", { operate: true });
@@ -81,5 +83,5 @@ export async function start(
 /** The network, with other settings at the gateway's broker. */
 export function prepareWith(settings: object) {
   const us = { ...network.brokers.us, ...settings };
-  return prepareNetwork({ ...network, brokers: { ...network.brokers, us } });
+  return prepareNetwork({ ...network, brokers: { us } });
 }
