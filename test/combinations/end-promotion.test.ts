@@ -2,7 +2,6 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { connectAdmin, type RecoveryResult } from "../../admin/index.ts";
 import { accountId } from "../../local/resources/resource-type.ts";
-import { synthesise } from "../../local/synthesise.ts";
 import { numbered } from "../client/fake-broker.ts";
 import { minuteMs } from "../support/durations.ts";
 import type { Principal } from "../support/iam/resources.ts";
@@ -27,7 +26,7 @@ const functions = ["us", "eu"].flatMap((broker) =>
     aFunction(broker, `${broker}-${queue.replace(".fifo", "")}`, queue, { timeoutSeconds: 60 }),
   ),
 );
-const { network } = prepareNetwork({
+const file = {
   bestEffortFifoQueues: ["steps.fifo"],
   defaults: { queues: ["orders", ...fifoQueues] },
   brokers: {
@@ -35,8 +34,8 @@ const { network } = prepareNetwork({
     eu: { region: regions.eu, destinationPolicies: protect("us") },
   },
   links: [{ link: "us <-> eu", decreaseNetworkConsumerPriority: true }],
-});
-const stacks = synthesise(network, {}, 60, functions);
+};
+const network = prepareNetwork(file, functions);
 
 async function start(handlerMs = 200) {
   const received: string[] = [];
@@ -45,7 +44,7 @@ async function start(handlerMs = 200) {
     received.push(text);
   };
   const modules = toModules(functions, () => aHandlerModule(record));
-  const account = await startEnforcedAccount({ network, stacks }, {}, modules);
+  const account = await startEnforcedAccount(network, {}, modules);
   const { aws, calls, grant } = account;
   const operator = grant("operator", { operate: true });
   const brokers = [operator.at("us"), operator.at("eu")];

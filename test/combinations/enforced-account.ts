@@ -35,8 +35,11 @@ interface GrantScope {
   readonly broker?: Broker;
 }
 
+/** The stacks as JSON, so that a test can change its copy. */
+const synthesised = new Map<string, string>();
+
 /**
- * Synthesises a network named `shop` once, for several tests.
+ * Synthesises a network named `shop`, once in each process.
  *
  * @param depthLagSeconds Default: AWS's if the network can promote, and otherwise 0.
  */
@@ -48,7 +51,11 @@ export function prepareNetwork(
   const network = parseNetworkOrThrow({ network: "shop", ...input }, account);
   const canPromote = network.brokers.some(({ id }) => hasStandbys(getBrokerConfig(network, id)));
   const lagSeconds = depthLagSeconds ?? (canPromote ? awsDepthLagMs / 1_000 : 0);
-  return { network, stacks: synthesise(network, {}, lagSeconds, handlers) };
+  const key = JSON.stringify([network, lagSeconds, handlers]);
+  const json =
+    synthesised.get(key) ?? JSON.stringify(synthesise(network, {}, lagSeconds, handlers));
+  synthesised.set(key, json);
+  return { network, stacks: JSON.parse(json) as ReturnType<typeof synthesise> };
 }
 
 /** Runs a network in memory, where a call fails unless the caller's IAM policy allows it. */

@@ -17,7 +17,6 @@ import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 export const roleArn = `arn:aws:iam::${account}:role/shop`;
 /** The session token that the account's STS returns. */
 export const roleToken = "assumed role";
-const preparedNetworks = new Map<string, ReturnType<typeof prepareNetwork>>();
 
 /** Deploys a network in memory, and runs the CLI as its operator, with IAM enforced for all. */
 export async function startVerifyWorld(
@@ -25,9 +24,7 @@ export async function startVerifyWorld(
   depthLagSeconds = 0,
   handlers: readonly CheckedHandler[] = [],
 ) {
-  const key = JSON.stringify([input, depthLagSeconds, handlers]);
-  const prepared = preparedNetworks.get(key) ?? prepareNetwork(input, handlers, depthLagSeconds);
-  preparedNetworks.set(key, prepared);
+  const prepared = prepareNetwork(input, handlers, depthLagSeconds);
   const modules = toModules(handlers, () => aHandlerModule(() => {}));
   const world = await startEnforcedAccount(
     prepared,

@@ -27,15 +27,12 @@ const body = "the missing message";
 const pair = { from: "us", to: "eu" };
 /** These hold a standby's copies, which are not the message. */
 const copyQueues = /journal|pending.copies/;
-const prepared: Record<string, ReturnType<typeof prepareNetwork>> = {};
 
 export async function startIncident(scenario: Scenario) {
   const { network, destination, promotion, isPaused, stoppedLink, failure } = scenario;
   const source = getSource(scenario);
   const functions = (scenario.functions ?? []).map((at) => aFunction(at, `worker-${at}`, source));
-  const key = JSON.stringify([network, functions]);
-  prepared[key] ??= prepareNetwork(networks[network], functions, countLagMs / 1_000);
-  const { stacks } = prepared[key];
+  const { stacks } = prepareNetwork(networks[network], functions, countLagMs / 1_000);
   const handledAt = new Set<string>();
   onTestFinished(seedRandomness(scenario.seed));
   const aws = await startVirtualNetwork(stacks, {

@@ -1,7 +1,6 @@
 // Two mutual standbys with AWS's timing, whose FIFO queues have each kind of consumer.
 import { onTestFinished } from "vitest";
 import type { SpanMqMessage } from "../../../client/index.ts";
-import { synthesise } from "../../../local/synthesise.ts";
 import { aFunction, aHandlerModule, toModules } from "../../support/virtual-aws/applications.ts";
 import { prepareNetwork, startEnforcedAccount } from "../enforced-account.ts";
 import { brokers, regions } from "../network.ts";
@@ -17,7 +16,7 @@ const functions = brokers.flatMap((broker) =>
     }),
   ),
 );
-const { network } = prepareNetwork({
+const file = {
   bestEffortFifoQueues: ["homeless.fifo", "counted.fifo", "worker.fifo"],
   defaults: {
     queues: ["orders", "worker.fifo", ...functionQueues],
@@ -25,8 +24,8 @@ const { network } = prepareNetwork({
   },
   brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
   links: [{ link: "us <-> eu", standby: "sync" }],
-});
-const stacks = synthesise(network, {}, 60, functions);
+};
+const network = prepareNetwork(file, functions);
 
 export async function startNetwork() {
   const received: string[] = [];
@@ -35,7 +34,7 @@ export async function startNetwork() {
     ({ text, recovery }: SpanMqMessage) =>
       void received.push([text, "at", broker, recovery].filter(Boolean).join(" "));
   const modules = toModules(functions, ({ broker }) => aHandlerModule(recordAt(broker)));
-  const account = await startEnforcedAccount({ network, stacks }, {}, modules, {
+  const account = await startEnforcedAccount(network, {}, modules, {
     enforcesNamedFunctions: true,
   });
   const operator = account.grant("operator", { operate: true });

@@ -1,6 +1,5 @@
 import { onTestFinished } from "vitest";
 import { createGateway, type GatewayOptions } from "../../../gateway/index.ts";
-import type { Stack } from "../../../local/template/template.ts";
 import {
   connectOpenWire,
   type OpenWireOptions,
@@ -21,7 +20,6 @@ const us = {
     { destination: "queue://lenient", redeliveryPolicy: { maximumRedeliveries: 1 } },
   ],
 };
-const stacksBySettings = new Map<string, readonly Stack[]>();
 
 export const atomic = { atomicCommits: true };
 
@@ -46,10 +44,7 @@ export async function startOnVirtualClock(
     home: "us",
   }));
   const brokers = { us: { ...us, ...broker } };
-  const network = { defaults: { destinationPolicies }, brokers };
-  const settings = JSON.stringify(broker);
-  const stacks = stacksBySettings.get(settings) ?? prepareNetwork(network).stacks;
-  stacksBySettings.set(settings, stacks);
+  const { stacks } = prepareNetwork({ defaults: { destinationPolicies }, brokers });
   const aws = await startVirtualNetwork(stacks, { sdkRetries });
   const problems: Error[] = [];
   const gateway = await createGateway({

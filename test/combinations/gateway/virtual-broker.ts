@@ -2,7 +2,6 @@ import { onTestFinished } from "vitest";
 import { connectAdmin } from "../../../admin/index.ts";
 import { connect } from "../../../client/index.ts";
 import { createGateway, type GatewayOptions } from "../../../gateway/index.ts";
-import type { Stack } from "../../../local/template/template.ts";
 import { connectJms, type JmsClient } from "../../gateway/jms/jms-client.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -22,11 +21,10 @@ const us = {
     { destination: "topic://news", redeliveryPolicy: { initialRedeliveryDelay: 60_000 } },
   ],
 };
-let stacks: readonly Stack[] | undefined;
 
 /** Deploys a broker with the default `subscriptionGrace`, in memory and on a virtual clock. */
 export async function startBroker(onCall?: (call: Call) => void) {
-  stacks ??= prepareNetwork({ brokers: { us } }).stacks;
+  const { stacks } = prepareNetwork({ brokers: { us } });
   const calls: Call[] = [];
   const killed = new Set<string | undefined>();
   let receivesFailUntil = 0;

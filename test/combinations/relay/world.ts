@@ -80,6 +80,7 @@ export async function startRelays(stacks: readonly Stack[], { sdkRetries = false
   });
   onTestFinished(() => expect(permissions.listDenials()).toEqual([]));
   const admin = await aws.connectAdmin();
+  const sqs = createSqsClient(regions.us);
   const listRecords = () => calls.flatMap(({ records }) => records);
 
   /** Sends as a plain producer does, and returns SQS's id. */
@@ -90,7 +91,7 @@ export async function startRelays(stacks: readonly Stack[], { sdkRetries = false
       ...(queue.endsWith(".fifo") && { MessageGroupId: "a", MessageDeduplicationId: randomUUID() }),
       ...input,
     });
-    return (await createSqsClient(regions.us).send(command)).MessageId;
+    return (await sqs.send(command)).MessageId;
   }
 
   return {
