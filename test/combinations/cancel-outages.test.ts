@@ -6,6 +6,7 @@ import { toDestination } from "../../core/destination/destination.ts";
 import { brokerId } from "../../core/ids.ts";
 import { decodePendingMarker, encodePendingMarker } from "../../core/standby/via-ingress-format.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
@@ -69,7 +70,8 @@ const after = (minutes: number) => ({ delayMs: minutes * minuteMs });
 
 test.for(["error", "hang"] as const)(
   "a promotion fires only the wanted timeouts after the standby's %s of 20 minutes",
-  async (mode) => {
+  async (mode, { skip }) => {
+    keepInCiIf(mode === "hang", skip);
     const { aws, sender, us, receive, loseAndPromote, listFaults, admin } = await start();
     const again = { ...after(26), deduplicationId: "o-2" };
     const ids = [await us.send(timeouts, "paid", after(26)), await us.send(timeouts, "old", again)];

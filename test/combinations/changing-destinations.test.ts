@@ -3,6 +3,7 @@ import { connect, createHandler } from "../../client/index.ts";
 import { buildArn, type HandlerModule } from "../../local/resources/resource-type.ts";
 import type { Stack } from "../../local/template/template.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
 import { addFunction, synthesiseBroker } from "./cdk-app.ts";
@@ -130,7 +131,11 @@ const lastStep = "SpanMQGuard";
 
 test.for(steps.filter((id) => id !== lastStep))(
   "a rollback from %s loses nothing",
-  async (step) => {
+  async (step, { skip }) => {
+    keepInCiIf(
+      step === steps.at(-2) || added.template.Resources[step]?.Type === "Custom::SpanMQBroker",
+      skip,
+    );
     const world = await start(original);
     await expect(world.deploy(added, (id) => id === step)).rejects.toThrow(`${step} has failed`);
     expect(world.hasQueue("purchases")).toBe(false);

@@ -5,6 +5,7 @@ import { connectSource, connectTarget } from "../../bridge/providers/aws/spanmq.
 import { connect, type SpanMqError, workerMiddleware } from "../../client/index.ts";
 import { createGateway } from "../../gateway/index.ts";
 import { connectJms } from "../gateway/jms/jms-client.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { getAddresses, regions } from "./network.ts";
@@ -91,55 +92,59 @@ const producers: Record<string, (role: Role) => Promise<Send>> = {
   },
 };
 
-test.for(Object.keys(producers))("a %s follows a deployment under traffic", async (kind) => {
-  const { aws, role, deploy, countSends, listCodes } = await start();
-  const send = (await producers[kind]?.(role)) as Send;
-  const consumer = await role.connect();
-  onTestFinished(() => consumer.close());
-  const received: Record<string, string[]> = {};
-  const collect = (queue: string) =>
-    consumer.consume(queue, ({ text }) => {
-      received[queue] = [...(received[queue] ?? []), text.slice(0, 10)];
-    });
-  const busy = ["fast", "safe", "ledger.fifo"];
-  for (const queue of busy) await collect(queue);
-  await consumer.ready();
-  await expect(send("added.fifo", "early")).rejects.toBeDefined();
-  await expect(send("safe", large)).rejects.toBeDefined();
+test.for(Object.keys(producers))(
+  "a %s follows a deployment under traffic",
+  async (kind, { skip }) => {
+    keepInCiIf(kind !== "failover client", skip);
+    const { aws, role, deploy, countSends, listCodes } = await start();
+    const send = (await producers[kind]?.(role)) as Send;
+    const consumer = await role.connect();
+    onTestFinished(() => consumer.close());
+    const received: Record<string, string[]> = {};
+    const collect = (queue: string) =>
+      consumer.consume(queue, ({ text }) => {
+        received[queue] = [...(received[queue] ?? []), text.slice(0, 10)];
+      });
+    const busy = ["fast", "safe", "ledger.fifo"];
+    for (const queue of busy) await collect(queue);
+    await consumer.ready();
+    await expect(send("added.fifo", "early")).rejects.toBeDefined();
+    await expect(send("safe", large)).rejects.toBeDefined();
 
-  let isDeployed = false;
-  const deployment = sleep(10_000)
-    .then(() => deploy())
-    .finally(() => {
-      isDeployed = true;
-    });
-  const sent: string[] = [];
-  while (!isDeployed) {
-    const bodies = [`m${sent.length}`, `m${sent.length + 1}`];
-    sent.push(...bodies);
-    await Promise.all(bodies.flatMap((body) => busy.map((queue) => send(queue, body))));
-    await sleep(2_000);
-  }
-  await deployment;
+    let isDeployed = false;
+    const deployment = sleep(10_000)
+      .then(() => deploy())
+      .finally(() => {
+        isDeployed = true;
+      });
+    const sent: string[] = [];
+    while (!isDeployed) {
+      const bodies = [`m${sent.length}`, `m${sent.length + 1}`];
+      sent.push(...bodies);
+      await Promise.all(bodies.flatMap((body) => busy.map((queue) => send(queue, body))));
+      await sleep(2_000);
+    }
+    await deployment;
 
-  await collect("added.fifo");
-  await send("added.fifo", large);
-  const counts = [countSends(/-q-fast$/), countSends(/journal/)];
-  await send("fast", "direct");
-  expect(countSends(/-q-fast$/)).toBe((counts[0] as number) + 1);
-  await sleep(30_000);
-  expect(received["ledger.fifo"]).toEqual(sent);
-  expect(received.safe?.toSorted()).toEqual(sent.toSorted());
-  expect(received.fast?.toSorted()).toEqual([...sent, "direct"].toSorted());
-  expect(received["added.fifo"]).toEqual([large.slice(0, 10)]);
-  expect(counts[1]).toBeGreaterThan(0);
-  expect(listCodes()).toEqual([]);
+    await collect("added.fifo");
+    await send("added.fifo", large);
+    const counts = [countSends(/-q-fast$/), countSends(/journal/)];
+    await send("fast", "direct");
+    expect(countSends(/-q-fast$/)).toBe((counts[0] as number) + 1);
+    await sleep(30_000);
+    expect(received["ledger.fifo"]).toEqual(sent);
+    expect(received.safe?.toSorted()).toEqual(sent.toSorted());
+    expect(received.fast?.toSorted()).toEqual([...sent, "direct"].toSorted());
+    expect(received["added.fifo"]).toEqual([large.slice(0, 10)]);
+    expect(counts[1]).toBeGreaterThan(0);
+    expect(listCodes()).toEqual([]);
 
-  aws.fail(regions.eu, "error");
-  await send("safe", "unprotected").catch(role.options.onProblem);
-  expect(listCodes()).toContain("UNPROTECTED");
-  aws.restore(regions.eu);
-});
+    aws.fail(regions.eu, "error");
+    await send("safe", "unprotected").catch(role.options.onProblem);
+    expect(listCodes()).toContain("UNPROTECTED");
+    aws.restore(regions.eu);
+  },
+);
 
 test("an idle client follows fairTopics, and keeps the old path without a grant for direct", async () => {
   const world = await startEnforcedAccount(before);

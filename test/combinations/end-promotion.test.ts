@@ -5,6 +5,7 @@ import { accountId } from "../../local/resources/resource-type.ts";
 import { numbered } from "../client/fake-broker.ts";
 import { minuteMs } from "../support/durations.ts";
 import type { Principal } from "../support/iam/resources.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import { aFunction, aHandlerModule, toModules } from "../support/virtual-aws/applications.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import type { Interference } from "../support/virtual-aws/outages.ts";
@@ -157,7 +158,8 @@ test("status says that a plain producer's FIFO messages wait for the command", a
 
 test.for(["repeat", "promotion back", "planned promotion there and back"])(
   "reports the functions that an interrupted command has disabled, and a %s enables them",
-  async (next) => {
+  async (next, { skip }) => {
+    keepInCiIf(!next.startsWith("planned"), skip);
     const { aws, admin, openAdmin, loseAndRestore, listDisabled } = await start();
     await loseAndRestore(["steps.fifo"]);
     // The process dies before it learns that Lambda has accepted the change.
@@ -188,7 +190,8 @@ test.for(["repeat", "promotion back", "planned promotion there and back"])(
 
 test.for(["before", "during"])(
   "leaves a function off that is paused %s the command",
-  async (time) => {
+  async (time, { skip }) => {
+    keepInCiIf(time === "during", skip);
     const { admin, loseAndRestore, listDisabled } = await start();
     const target = { destination: "steps.fifo", broker: "us" };
     await loseAndRestore([target.destination]);
@@ -306,7 +309,7 @@ describe("if the returning primary loses drains", () => {
     await expect(end(1)).resolves.toBeUndefined();
   });
 
-  test("times out after further ones", async () => {
+  test.runIf(runsReleaseTests)("times out after further ones", async () => {
     await expect(end(3)).rejects.toThrow("waited 180 s for broker us to move 1 of queue://orders");
   });
 });
@@ -350,7 +353,8 @@ describe("while it reads the old primary", () => {
   test.for([
     ["grows", (ms: number) => 1 + ms],
     ["only varies", (ms: number) => 5 + (Math.floor(ms / 10_000) % 2)],
-  ] as const)("times out on a backlog that %s", async ([, count]) => {
+  ] as const)("times out on a backlog that %s", async ([kind, count], { skip }) => {
+    keepInCiIf(kind === "only varies", skip);
     const { error } = await end((call, ms) =>
       countsOrders(call) && ms < 5 * minuteMs ? toCount(count(ms)) : undefined,
     );
@@ -360,7 +364,8 @@ describe("while it reads the old primary", () => {
   test.for([
     ["throttles", "sqs", throttled],
     ["does not answer", "dynamodb", "hangs"],
-  ] as const)("continues each wait if AWS %s at times", async ([, service, failure]) => {
+  ] as const)("continues each wait if AWS %s at times", async ([, service, failure], { skip }) => {
+    keepInCiIf(failure === "hangs", skip);
     const { error, warnings } = await end((call, ms) => {
       if (call.service === service && ms % minuteMs > 40_000) return failure;
       // The backlog lasts for two minutes, and an unrouted message for four.
@@ -423,7 +428,8 @@ describe("while it reads the old primary", () => {
 
 test.for(fifoQueues)(
   "keeps the order of %s for a producer that moves back at once",
-  async (queue) => {
+  async (queue, { skip }) => {
+    keepInCiIf(queue === "homed.fifo", skip);
     const { admin, us, eu, received, loseAndRestore } = await start(
       queue === "steps.fifo" ? 10_000 : 200,
     );

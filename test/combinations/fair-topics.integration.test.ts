@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type SpanMqMessage, UnrecoverableError } from "../../client/index.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
@@ -52,7 +53,8 @@ function listHops({ operation, input }: Call): Hop[] {
 
 test.for(networks)(
   "with fairTopics $fairTopics, every hop of a topic's message has the right group",
-  async ({ fairTopics, stacks }) => {
+  async ({ fairTopics, stacks }, { skip }) => {
+    keepInCiIf(fairTopics, skip);
     const hops: Hop[] = [];
     let isLinkDown = false;
     function observe(call: Call): void {

@@ -3,6 +3,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { connect, transact } from "../../client/index.ts";
 import { numbered } from "../client/fake-broker.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
@@ -143,16 +144,20 @@ describe("a new subscriber", () => {
     expect(texts).toEqual(["m"]);
   });
 
-  test.for([false, true])("gets it as the fortieth, with failover %s", async (hasFailover) => {
-    const { aws, us, texts, collect } = await start();
-    const { brokers } = aws;
-    const client = hasFailover ? await connect({ network: "shop", brokers }) : us;
-    onTestFinished(() => client.close());
-    for (const _ of numbered(40)) await client.subscribe("prices", collect);
-    await client.publish("prices", "m");
-    await sleep(30_000);
-    expect(texts).toHaveLength(40);
-  });
+  test.for([false, true])(
+    "gets it as the fortieth, with failover %s",
+    async (hasFailover, { skip }) => {
+      keepInCiIf(hasFailover, skip);
+      const { aws, us, texts, collect } = await start();
+      const { brokers } = aws;
+      const client = hasFailover ? await connect({ network: "shop", brokers }) : us;
+      onTestFinished(() => client.close());
+      for (const _ of numbered(40)) await client.subscribe("prices", collect);
+      await client.publish("prices", "m");
+      await sleep(30_000);
+      expect(texts).toHaveLength(40);
+    },
+  );
 
   test("that dispatch feeds gets the next event of a busy topic", async () => {
     const { grant } = await startEnforcedAccount(prepared);
@@ -198,7 +203,8 @@ describe("a new subscriber", () => {
     expect(texts).toHaveLength(10);
   });
 
-  test.for(["control", "the table"])("waits only once while %s is down", async (part) => {
+  test.for(["control", "the table"])("waits only once while %s is down", async (part, { skip }) => {
+    keepInCiIf(part === "control", skip);
     const { aws, us, texts, collect } = await start();
     await us.subscribe("prices", () => {});
     await sleep(60_000);

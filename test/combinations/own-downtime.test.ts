@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
@@ -21,7 +22,8 @@ async function startBroker() {
 
 test.for(["dynamodb", "sqs", "lambda-polling", "lambda-invocations"] as const)(
   "subscribers miss nothing after 20 minutes without %s",
-  async (service) => {
+  async (service, { skip }) => {
+    keepInCiIf(service === "dynamodb" || service === "lambda-polling", skip);
     const { aws, removals, connectClient } = await startBroker();
     let received = 0;
     for (const options of [{}, {}, { shared: "workers" }]) {

@@ -1,6 +1,6 @@
 // Runs the real stacks, functions, clients, gateway and admin API in an AWS account in memory.
 import { describe, expect, it } from "vitest";
-import { runsReleaseTests } from "../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import { seed } from "../support/seed.ts";
 import { coverPairs, coverValues, listAllPairs } from "./cover.ts";
 import { describeValues, impossiblePairs, includesPair } from "./dimensions.ts";
@@ -9,8 +9,8 @@ import { planRun } from "./plan.ts";
 import { runPlan } from "./run.ts";
 
 const combinations = coverPairs(seed);
-/** CI has time for seven cases. The first ones differ the most. */
-const sample = coverValues(combinations).slice(0, 7);
+/** CI has time for three cases. The first ones differ the most. */
+const sample = coverValues(combinations).slice(0, 3);
 const usual = { message: "plain", producer: "client", consumer: "client", event: "none" } as const;
 
 it("covers every pair, except those that the product rules out", () => {
@@ -31,7 +31,10 @@ describe("refuses to deploy", () => {
 
 it.for(["worker", "Lambda with the middleware", "Lambda that counts failures"] as const)(
   "a poison message fails alone in the batches of a %s",
-  (consumer) => runPlan(planRun({ ...usual, consumer, event: "poison" }, seed)),
+  async (consumer, { skip }) => {
+    keepInCiIf(consumer !== "Lambda that counts failures", skip);
+    await runPlan(planRun({ ...usual, consumer, event: "poison" }, seed));
+  },
 );
 
 it("transactions commit once through a redrive of a subscriber's poison message", () =>

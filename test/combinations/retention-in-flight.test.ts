@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { createHandler, type SpanMqMessage } from "../../client/index.ts";
 import { describeNetwork, startWorld } from "../sidecar/world.ts";
 import { dayMs, hourMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { never } from "../support/virtual-aws/applications.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import { skipTime, sleep } from "../support/virtual-aws/running-clock.ts";
@@ -89,7 +90,8 @@ test("a slow relay keeps a refused message for as long as SQS does", async () =>
 
 test.for(["jobs", "jobs.fifo"])(
   "a sidecar without a retry limit dead-letters a job of %s that is never deleted",
-  async (queue) => {
+  async (queue, { skip }) => {
+    keepInCiIf(queue === "jobs.fifo", skip);
     const { defaults } = describeNetwork();
     const destinationPolicies = defaults.destinationPolicies.map((policy) => ({
       ...policy,

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { SpanMqMessage } from "../../client/index.ts";
 import { numbered } from "../client/fake-broker.ts";
 import { dayMs, hourMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { skipTime, sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { regions } from "./network.ts";
@@ -96,7 +97,8 @@ test("a redrive follows no source that a producer has written", async () => {
 
 test.for(["queue", "subscription"] as const)(
   "dead-letters a FIFO %s's messages at 13 days, and redrives them in order weeks later",
-  async (kind) => {
+  async (kind, { skip }) => {
+    keepInCiIf(kind === "subscription", skip);
     const { connect, admin, received, record } = await start();
     const consume = async () => {
       const connection = await connect();

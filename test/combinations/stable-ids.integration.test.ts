@@ -3,6 +3,7 @@ import { connect, type SendOptions, UnrecoverableError } from "../../client/inde
 import { createGateway } from "../../gateway/index.ts";
 import { connectJms } from "../gateway/jms/jms-client.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
@@ -89,8 +90,11 @@ async function start({ stacks }: typeof linked, onSend: (apply: () => void, call
 describe.for<[string, (apply: () => void) => void]>([
   ["before", (apply) => apply()],
   ["after", (apply) => void setTimeout(apply, 6_000)],
-])("when a lost attempt arrives %s its retry", ([, repeat]) => {
-  test("each kind of send crosses a link once, with the id that the call returned", async () => {
+])("when a lost attempt arrives %s its retry", ([order, repeat]) => {
+  test("each kind of send crosses a link once, with the id that the call returned", async ({
+    skip,
+  }) => {
+    keepInCiIf(order === "after", skip);
     const { us, admin, collect, send } = await start(linked, repeat);
     const received = await collect("eu", [
       "jobs",
@@ -153,7 +157,8 @@ describe.for<[string, (apply: () => void) => void]>([
     expect([handled, reply.id]).toEqual([["request", "AMQP"], replyId]);
   });
 
-  test("a promotion recovers each waiting message once, and no consumed one", async () => {
+  test("a promotion recovers each waiting message once, and no consumed one", async ({ skip }) => {
+    keepInCiIf(order === "after", skip);
     const { aws, us, admin, common, locate, collect, send } = await start(withStandby, repeat);
     const consumed = await collect("us", protectedNames);
     await sleep(2 * minuteMs);

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { openNetwork } from "../../admin/brokers/network.ts";
 import type { SendOptions } from "../../client/index.ts";
 import { journalRows } from "../../core/broker/state/rows.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import type { Interference } from "../support/virtual-aws/outages.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -136,15 +137,19 @@ test("is quiet for a backlog, without waiting", async () => {
   expect(Date.now() - startedAt).toBeLessThan(10_000);
 });
 
-test.for([0, 20])("is quiet for a draining backlog, %i s into a minute", async (seconds) => {
-  // Exact counts are the harder case, because the summary then lags behind them.
-  const world = await start(withPolicy({}), 0);
-  await world.send(120);
-  await sleep(ageingMs + seconds * 1_000);
-  await world.client.consume(orders, () => sleep(2_000), { concurrency: 1 });
-  await sleep(70_000);
-  expect(await world.listSurpluses()).toEqual([]);
-});
+test.for([0, 20])(
+  "is quiet for a draining backlog, %i s into a minute",
+  async (seconds, { skip }) => {
+    keepInCiIf(seconds === 20, skip);
+    // Exact counts are the harder case, because the summary then lags behind them.
+    const world = await start(withPolicy({}), 0);
+    await world.send(120);
+    await sleep(ageingMs + seconds * 1_000);
+    await world.client.consume(orders, () => sleep(2_000), { concurrency: 1 });
+    await sleep(70_000);
+    expect(await world.listSurpluses()).toEqual([]);
+  },
+);
 
 test("confirms no surplus while the receipts wait in the standby's journal queue", async () => {
   const world = await start();
@@ -180,26 +185,30 @@ test("is quiet for messages in a link's inbound queue", async () => {
   expect(await world.listSurpluses()).toEqual([]);
 });
 
-test.for(["parked", "packed"])("is quiet for FIFO messages that a peer has %s", async (state) => {
-  const steps = "queue://steps.fifo";
-  const defaults = {
-    queues: ["steps.fifo"],
-    destinationPolicies: [{ destination: steps, home: "us" }],
-  };
-  const world = await start({ ...mutual, defaults });
-  const failure = createAwsError("ServiceUnavailable", "try again");
-  world.interfere(({ operation, input }) =>
-    operation.startsWith("SendMessage") && input.QueueUrl.includes("us-in-eu")
-      ? failure
-      : undefined,
-  );
-  await world.send(40, { groupId: "one" }, steps, await world.connect("eu"));
-  await sleep(120_000);
-  if (state === "packed") world.stopPolling(/us-in-eu.*fifo/);
-  await sleep(ageingMs + 120_000);
-  await world.expectOpenCopies(40);
-  expect(await world.listSurpluses()).toEqual([]);
-});
+test.for(["parked", "packed"])(
+  "is quiet for FIFO messages that a peer has %s",
+  async (state, { skip }) => {
+    keepInCiIf(state === "packed", skip);
+    const steps = "queue://steps.fifo";
+    const defaults = {
+      queues: ["steps.fifo"],
+      destinationPolicies: [{ destination: steps, home: "us" }],
+    };
+    const world = await start({ ...mutual, defaults });
+    const failure = createAwsError("ServiceUnavailable", "try again");
+    world.interfere(({ operation, input }) =>
+      operation.startsWith("SendMessage") && input.QueueUrl.includes("us-in-eu")
+        ? failure
+        : undefined,
+    );
+    await world.send(40, { groupId: "one" }, steps, await world.connect("eu"));
+    await sleep(120_000);
+    if (state === "packed") world.stopPolling(/us-in-eu.*fifo/);
+    await sleep(ageingMs + 120_000);
+    await world.expectOpenCopies(40);
+    expect(await world.listSurpluses()).toEqual([]);
+  },
+);
 
 test("is quiet for scheduled messages", async () => {
   const world = await start();
@@ -211,7 +220,8 @@ test("is quiet for scheduled messages", async () => {
 
 test.for([undefined, "JMSPriority >= 0"])(
   "is quiet for postponed messages, with the selector %s",
-  async (selector) => {
+  async (selector, { skip }) => {
+    keepInCiIf(selector !== undefined, skip);
     const world = await start(routed);
     await world.client.consume(orders, () => ({ later: 3_600_000 }), {
       ...(selector && { selector }),
@@ -228,7 +238,8 @@ const noRetries = { redeliveryPolicy: { maximumRedeliveries: 0 } };
 test.for([
   ["a protected queue", { ...mutual, defaults: { policy: noRetries } }],
   ["a queue without a standby", withPolicy(noRetries)],
-] as const)("is quiet for dead letters in %s", async ([, input]) => {
+] as const)("is quiet for dead letters in %s", async ([place, input], { skip }) => {
+  keepInCiIf(place === "a queue without a standby", skip);
   const world = await start(input);
   await world.client.consume(orders, () => Promise.reject(new Error("poison")));
   await world.send(40);
@@ -290,7 +301,8 @@ test("says that it could not compare the counts, and fails under --strict", asyn
 
 test.for(["us-q-orders", "us-sys-pending"])(
   "fails if AWS throttles the count of %s",
-  async (name) => {
+  async (name, { skip }) => {
+    keepInCiIf(name === "us-sys-pending", skip);
     const world = await startWithSurplus();
     const failure = createAwsError("RequestThrottled", "Rate exceeded");
     world.interfere(({ caller, input }) =>
@@ -336,7 +348,8 @@ test.for([
   { consumed: 9, waiting: 200, lines: 0 },
 ])(
   "allows for approximate counts: $consumed beside $waiting",
-  async ({ consumed, waiting, lines }) => {
+  async ({ consumed, waiting, lines }, { skip }) => {
+    keepInCiIf(lines === 0, skip);
     const world = await startWithSurplus(consumed, waiting);
     expect(await world.listSurpluses()).toHaveLength(lines);
   },
@@ -355,7 +368,8 @@ test("is quiet if one of SQS's counts misses a backlog", async () => {
 test.for([
   { queue: "us-sys-pending-copies", lines: 0 },
   { queue: "us-sys-ingress", lines: 1 },
-])("has $lines lines while $queue has a record", async ({ queue, lines }) => {
+])("has $lines lines while $queue has a record", async ({ queue, lines }, { skip }) => {
+  keepInCiIf(lines === 0, skip);
   const world = await startWithSurplus();
   world.interfere(({ operation, input }) =>
     operation === "GetQueueAttributes" && input.QueueUrl.endsWith(queue)

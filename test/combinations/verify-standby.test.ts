@@ -4,6 +4,7 @@ import { promoteWithReceipts } from "../../admin/failover/promote.ts";
 import type { VerifyReport } from "../../admin/verify/types.ts";
 import { jobRows } from "../../core/broker/state/rows.ts";
 import { isRunning } from "../../core/standby/jobs.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
@@ -132,7 +133,8 @@ test("fails if the primary may not write the copy", async () => {
 test.for([
   { outageMs: 270_000, outcome: { result: "passed" } },
   { outageMs: 320_000, outcome: { result: "failed", message: expect.stringContaining("300 s") } },
-])("allows five minutes for a standby that starts after $outageMs ms", async (row) => {
+])("allows five minutes for a standby that starts after $outageMs ms", async (row, { skip }) => {
+  keepInCiIf(row.outcome.result === "failed", skip);
   const world = await startVerifyWorld(ordersOnly);
   const before = world.listResources();
   const endsAt = Date.now() + row.outageMs;
@@ -253,7 +255,8 @@ test("is skipped from the request for a promotion until its end", async () => {
 test.for<[string, (call: Call) => boolean]>([
   ["start a job", (call) => sendsTo(call, "standby-tasks")],
   ["stop a job", (call) => call.operation === "PutItem" && call.input.Item.pk.S === "job#"],
-])("is skipped if the operator may not %s", async ([, isDenied]) => {
+])("is skipped if the operator may not %s", async ([action, isDenied], { skip }) => {
+  keepInCiIf(action === "stop a job", skip);
   const world = await startVerifyWorld(mutual);
   const before = world.listResources();
   world.aws.interfere((call) =>
@@ -285,7 +288,8 @@ test("is skipped if the role has no grant for the protected name", async () => {
 
 test.for([0, 60])(
   "fails if the standby does not read its clients' journal, with counts that lag by %i s",
-  async (depthLagSeconds) => {
+  async (depthLagSeconds, { skip }) => {
+    keepInCiIf(depthLagSeconds === 60, skip);
     const world = await startVerifyWorld(mutual, depthLagSeconds);
     const before = world.listResources();
     world.aws.interfere(({ operation, input }) =>

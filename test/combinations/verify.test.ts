@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { openNetwork } from "../../admin/brokers/network.ts";
 import { runVerify } from "../../admin/verify/verify.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { listChecks, roleArn, roleToken, startVerifyWorld } from "./verify-world.ts";
 
@@ -112,7 +113,8 @@ test("status reports a topic that the broker cannot delete, until it can", async
   expect((await admin.status()).healthy).toBe(true);
 });
 
-test.for([100, 4_000])("cleans up after Ctrl-C at %i ms", async (afterMs) => {
+test.for([100, 4_000])("cleans up after Ctrl-C at %i ms", async (afterMs, { skip }) => {
+  keepInCiIf(afterMs === 4_000, skip);
   const world = await startVerifyWorld(linked);
   const before = world.listResources();
   const running = world.verify("-b", "us");

@@ -4,6 +4,7 @@ import { formatDeadLetter } from "../../cli/messaging/message-format.ts";
 import { type ConsumeOptions, connect, type SendOptions } from "../../client/index.ts";
 import { synthesise } from "../../local/synthesise.ts";
 import { numbered } from "../client/fake-broker.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../support/virtual-aws/virtual-network.ts";
 import { prepareNetwork } from "./enforced-account.ts";
@@ -89,7 +90,8 @@ describe("a consumer that closes during a long job", () => {
     ["homed.fifo", "eu", { exclusive: true }],
   ] as const)(
     "keeps what it owns of %s at %s, and strands nothing",
-    async ([queue, broker, options]) => {
+    async ([queue, broker, options], { skip }) => {
+      keepInCiIf(broker === "eu", skip);
       const { consume, send } = await start(queue);
       const owner = await consume(broker, options);
       await send(["long"], () => ({ groupId: "m0" }));
@@ -140,7 +142,8 @@ describe("a paused consumer", () => {
     [{ prefetchSize: 1 }, longJobMs],
   ] as const)(
     "resumes its FIFO backlog in order with %j after %i ms",
-    async ([options, pauseMs]) => {
+    async ([options, pauseMs], { skip }) => {
+      keepInCiIf(pauseMs === longJobMs, skip);
       const { consume, send } = await start("jobs.fifo");
       const worker = await consume("eu", options);
       await send(["long", "a", "b"]);

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { FlowExplanation } from "../../../admin/index.ts";
 import { getVerdict } from "../../../admin/why/verdict.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { seed } from "../../support/seed.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startIncident } from "./incident.ts";
@@ -22,7 +23,8 @@ const listCauses = (answer?: FlowExplanation) => answer?.routes.flatMap(({ cause
 const listCodes = (answer?: FlowExplanation) =>
   listCauses(answer)?.flatMap(({ blocking, code }) => (blocking ? code : []));
 
-test.for([0, 1, 2, 3, 4, 5])("the answers are true in random state %d", async (index) => {
+test.for([0, 1, 2, 3, 4, 5])("the answers are true in random state %d", async (index, { skip }) => {
+  keepInCiIf(index < 2, skip);
   await checkAnswers(generateScenario(seed + index));
 });
 
@@ -38,7 +40,8 @@ test("a busy network flows at every point between two ticks", async () => {
 describe("a promotion", () => {
   test.for(["us", "eu"] as const)(
     "strands the demoted broker's consumer, asked at %s",
-    async (from) => {
+    async (from, { skip }) => {
+      keepInCiIf(from === "eu", skip);
       const [before, after] = await follow({ from, consumers: ["us"], promotion: "returned" });
       expect(before?.summary).toBe(
         `Messages for queue://docs at ${from} wait at eu, because their consumer is at a demoted ` +
@@ -56,7 +59,8 @@ describe("a promotion", () => {
 
   test.for(["returned", "planned"] as const)(
     "that is %s strands the demoted broker's function",
-    async (promotion) => {
+    async (promotion, { skip }) => {
+      keepInCiIf(promotion === "returned", skip);
       const answers = await follow({ functions: ["us"], promotion });
       expect(answers.map(listCodes)).toEqual([["consumer-demoted"], []]);
     },
@@ -94,7 +98,8 @@ describe("a bridge", () => {
   test.for([
     ["queue://outbox", "outbox"],
     ["topic://audit", "audit"],
-  ] as const)("of %s is started and then resumed", async ([destination, name]) => {
+  ] as const)("of %s is started and then resumed", async ([destination, name], { skip }) => {
+    keepInCiIf(name === "audit", skip);
     const answers = await follow({ destination, bridgeCommands: ["pause", "stop"] });
     const results = answers.map((answer) => {
       const [cause] = listCauses(answer)?.filter(({ blocking }) => blocking) ?? [];
@@ -138,16 +143,20 @@ describe("an outage", () => {
     ["lambda-polling", "us", "queue://docs", "lambda-unreachable"],
     ["lambda-invocations", "eu", "topic://news", "lambda-unreachable"],
     ["sqs", "eu", "topic://news", "broker-unreachable"],
-  ] as const)("of %s shows before %s counts as down", async ([service, at, destination, code]) => {
-    const failure = { at, service, mode: "error" } as const;
-    const [answer] = await follow({
-      destination,
-      consumers: ["eu"],
-      failure,
-      ageMs: earliestAgeMs,
-    });
-    expect(listCodes(answer)).toEqual([code]);
-  });
+  ] as const)(
+    "of %s shows before %s counts as down",
+    async ([service, at, destination, code], { skip }) => {
+      keepInCiIf(service !== "lambda-invocations", skip);
+      const failure = { at, service, mode: "error" } as const;
+      const [answer] = await follow({
+        destination,
+        consumers: ["eu"],
+        failure,
+        ageMs: earliestAgeMs,
+      });
+      expect(listCodes(answer)).toEqual([code]);
+    },
+  );
 
   test("of Lambda shows early for a bridge of the producer's own topic", async () => {
     const changes = { destination: "topic://audit", from: "eu", ageMs: earliestAgeMs } as const;

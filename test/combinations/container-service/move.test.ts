@@ -5,6 +5,7 @@ import { connectAdmin } from "../../../admin/index.ts";
 import { buildQueueUrl } from "../../../core/destination/location.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { waitUntil } from "../existing-service/shop.ts";
 import { fifoSteps, original, type Project, regions, standardSteps, synthesise } from "./guide.ts";
@@ -62,7 +63,7 @@ test("a standard queue's move leaves nothing behind, and protects its jobs", asy
   await expectProtection(shop, traffic);
 });
 
-test("a FIFO queue's move also keeps each group's order", async () => {
+test.runIf(runsReleaseTests)("a FIFO queue's move also keeps each group's order", async () => {
   const shop = startShop("FIFO");
   const { state, deploy } = shop;
 

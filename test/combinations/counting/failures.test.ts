@@ -14,6 +14,7 @@ import {
   workerMiddleware,
 } from "../../../client/index.ts";
 import { numbered } from "../../client/fake-broker.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { never } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -62,7 +63,8 @@ test.for([
   ["hangs", jobs, together, 8],
 ] as const)(
   "dead-letters only the message that %s on %s (%#)",
-  async ([fault, source, build, runs]) => {
+  async ([fault, source, build, runs], { skip }) => {
+    keepInCiIf(source === { throws: prices, crashes: fifoJobs, hangs: jobs }[fault], skip);
     const handled = new Set<string>();
     const poison = vi.fn(faults[fault]);
     const { waitMinutes } = await startFunction(
@@ -132,7 +134,8 @@ describe("no delivery is used", () => {
     ["once", "hangs"],
     ["transactional", "fails"],
     ["transactional", "hangs"],
-  ])("while the table of %s %s", async ([kind, mode]) => {
+  ])("while the table of %s %s", async ([kind, mode], { skip }) => {
+    keepInCiIf((kind === "once") === (mode === "hangs"), skip);
     const handler = vi.fn();
     const build: Build = (options) => {
       const once = { store: dynamoStore({ table: "app" }), handlerTimeout: 30_000 };
@@ -244,7 +247,8 @@ describe("after consume", () => {
     ["crashes", fifoJobs, 25],
   ] as const)(
     "a commit that %s for one message of %s dead-letters only that one",
-    async ([fault, source, minutes]) => {
+    async ([fault, source, minutes], { skip }) => {
+      keepInCiIf(fault === "throws" || source === fifoJobs, skip);
       const committed: string[] = [];
       const { waitMinutes } = await startFunction(
         source,

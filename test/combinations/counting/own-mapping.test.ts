@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 import { createHandler, type Handler } from "../../../client/index.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { numbered } from "../../client/fake-broker.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { aFunction, never } from "../../support/virtual-aws/applications.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -86,7 +87,8 @@ test.for([
   ["crashes", "jobs", undefined, 7],
 ] as const)(
   "dead-letters only the message that %s on %s, with the redrive policy %s",
-  async ([fault, queue, redrivePolicy, runs]) => {
+  async ([fault, queue, redrivePolicy, runs], { skip }) => {
+    keepInCiIf(fault === "crashes" || queue === "jobs.fifo", skip);
     const handled = new Set<string>();
     const poison = vi.fn(() => {
       if (fault === "throws") return fail();

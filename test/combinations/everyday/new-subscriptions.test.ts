@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../../support/virtual-aws/virtual-network.ts";
 import { prepareNetwork } from "../enforced-account.ts";
@@ -21,17 +22,21 @@ async function timeDeployment({ app, deployStack }: World): Promise<number> {
 test.for([
   ["a new topic", []],
   ["a topic that has had no subscription", ["prices"]],
-] as const)("the first event of %s arrives, although control is late", async ([, topics]) => {
-  const world = await startWorld({ ...createReadmeApp(), topics: [...topics] });
-  world.aws.throttledFunctions.add(control);
-  world.aws.interfere(({ operation }) => (operation === "RunSchedule" ? {} : undefined));
-  setTimeout(() => world.aws.throttledFunctions.clear(), minuteMs);
-  world.app.topics = ["prices"];
-  world.app.queues.history = history;
-  expect(await timeDeployment(world)).toBeLessThan(minuteMs + 25_000);
-  expect(world.owed).toContainEqual(expect.stringContaining("in history"));
-  expect(await world.listMissing()).toEqual([]);
-});
+] as const)(
+  "the first event of %s arrives, although control is late",
+  async ([, topics], { skip }) => {
+    keepInCiIf(topics.length === 0, skip);
+    const world = await startWorld({ ...createReadmeApp(), topics: [...topics] });
+    world.aws.throttledFunctions.add(control);
+    world.aws.interfere(({ operation }) => (operation === "RunSchedule" ? {} : undefined));
+    setTimeout(() => world.aws.throttledFunctions.clear(), minuteMs);
+    world.app.topics = ["prices"];
+    world.app.queues.history = history;
+    expect(await timeDeployment(world)).toBeLessThan(minuteMs + 25_000);
+    expect(world.owed).toContainEqual(expect.stringContaining("in history"));
+    expect(await world.listMissing()).toEqual([]);
+  },
+);
 
 test("the wait ends after its limit, and status reports the failed subscription", async () => {
   const world = await startWorld();

@@ -1,10 +1,15 @@
 import { test } from "vitest";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { runEdits } from "./run.ts";
 
 test.for([
   [30, "add a queue with its functions"],
   [21, "add a topic with a subscription and a publisher"],
   [12, "delete or replace a policy during a promotion"],
-] as const)("with seed %i, the README's app can %s, and take a random edit", ([seed, first]) =>
-  runEdits(seed, 2, first),
+] as const)(
+  "with seed %i, the README's app can %s, and take a random edit",
+  async ([seed, first], { skip }) => {
+    keepInCiIf(seed === 21, skip);
+    await runEdits(seed, 2, first);
+  },
 );

@@ -4,6 +4,7 @@ import { connectAdmin } from "../../../admin/index.ts";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import type { Stack } from "../../../local/template/template.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startVirtualNetwork } from "../../support/virtual-aws/virtual-network.ts";
 import { prepareNetwork } from "../enforced-account.ts";
@@ -72,23 +73,27 @@ test("a wildcard subscriber gets a new FIFO topic's first events in order", asyn
 test.for([
   ["a FIFO queue", "queue://news.a.fifo", {}],
   ["a queue that only the sender may create", "queue://news.a", noAutoCreate],
-] as const)("the messages of %s wait behind a static wildcard", async ([, queue, broker]) => {
-  const link = include("queue://news.>");
-  const { aws, listDeadLetters, sendTwo } = await start({ link, eu: broker });
-  const queues = [queue.replace("queue://", "")];
-  const [us, eu] = describePair({ link, us: { queues }, eu: { ...broker, queues } });
+] as const)(
+  "the messages of %s wait behind a static wildcard",
+  async ([, queue, broker], { skip }) => {
+    keepInCiIf(broker === noAutoCreate, skip);
+    const link = include("queue://news.>");
+    const { aws, listDeadLetters, sendTwo } = await start({ link, eu: broker });
+    const queues = [queue.replace("queue://", "")];
+    const [us, eu] = describePair({ link, us: { queues }, eu: { ...broker, queues } });
 
-  await aws.deployNetwork([us]);
-  await sendTwo(queue);
-  await sleep(5 * minuteMs);
-  await aws.deployNetwork([eu]);
-  const received: string[] = [];
-  await (await aws.connect("eu")).consume(queue, ({ text }) => void received.push(text));
-  await sleep(3 * minuteMs);
+    await aws.deployNetwork([us]);
+    await sendTwo(queue);
+    await sleep(5 * minuteMs);
+    await aws.deployNetwork([eu]);
+    const received: string[] = [];
+    await (await aws.connect("eu")).consume(queue, ({ text }) => void received.push(text));
+    await sleep(3 * minuteMs);
 
-  expect(await listDeadLetters()).toEqual([]);
-  expect(received.toSorted()).toEqual(["first", "second"]);
-});
+    expect(await listDeadLetters()).toEqual([]);
+    expect(received.toSorted()).toEqual(["first", "second"]);
+  },
+);
 
 test("a large body waits with its message", async () => {
   const large = { largeMessages: true };

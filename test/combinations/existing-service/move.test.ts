@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { regions } from "../network.ts";
 import { listDeployments, listHandlerDeployments, listTopicDeployments } from "./guide.ts";
@@ -14,7 +15,8 @@ const batchSize = 5;
 
 test.for(["standard", "FIFO"] as const)(
   "a %s queue loses nothing in the move, a region's loss and return, and the way out",
-  async (kind) => {
+  async (kind, { skip }) => {
+    keepInCiIf(kind === "FIFO", skip);
     const shop = startShop(kind);
     const { aws, state, sent, billed, deploy, listWaiting } = shop;
     const steps = listDeployments(kind);
@@ -100,7 +102,8 @@ test.for(["standard", "FIFO"] as const)(
 
 test.for(["standard", "FIFO"] as const)(
   "a function that sends a job to its record's %s queue gets it again, in either region",
-  async (kind) => {
+  async (kind, { skip }) => {
+    keepInCiIf(kind === "standard", skip);
     const shop = startShop(kind);
     await shop.deploy(listDeployments(kind).moved);
     await sleep(minuteMs);

@@ -2,12 +2,14 @@ import { expect, test } from "vitest";
 import { createFailoverHandler } from "../../../admin/failover/handler.ts";
 import { toFunctionArn } from "../../../local/resources/lambda.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { regions } from "../network.ts";
 import { pair, startNetwork } from "./network.ts";
 
 // The end waits about two minutes for the old primary, and then moves a home.
-test.for([10, 100, 150])("a promotion %d seconds into an end wins", async (seconds) => {
+test.for([10, 100, 150])("a promotion %d seconds into an end wins", async (seconds, { skip }) => {
+  keepInCiIf(seconds !== 100, skip);
   const { aws, admin } = await startNetwork();
   aws.fail(regions.us, "error");
   await admin.promote(pair);

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -30,7 +31,8 @@ async function startWithBacklog(queue: string) {
   return { ...scene, consumer, promote: () => admin.promote({ ...pair, all: true }) };
 }
 
-test.for(functionQueues)("the function of %s passes on its backlog", async (queue) => {
+test.for(functionQueues)("the function of %s passes on its backlog", async (queue, { skip }) => {
+  keepInCiIf(queue !== "homeless.fifo", skip);
   const { aws, admin, us, received, consumer, promote } = await startWithBacklog(queue);
   await promote();
   aws.restore(regions.us);

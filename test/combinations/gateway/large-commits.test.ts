@@ -6,6 +6,7 @@ import { sweepOutbox } from "../../../client/index.ts";
 import { createGateway } from "../../../gateway/index.ts";
 import { dayMs } from "../../support/durations.ts";
 import { connectOpenWire } from "../../support/openwire-client.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
 import { prepareNetwork, startEnforcedAccount } from "../enforced-account.ts";
@@ -128,6 +129,7 @@ test.for([
   { inputs: 100, outputs: 1, bytes: 10, writes: 2 },
   { inputs: 500, outputs: 1, bytes: 10, writes: 6 },
   { inputs: 5_000, outputs: 1, bytes: 10, writes: 51 },
+  { inputs: 100, outputs: 0, bytes: 0, writes: 0 },
   { inputs: 5_000, outputs: 0, bytes: 0, writes: 0 },
   { inputs: 0, outputs: 500, bytes: 1_000, writes: 1 },
   { inputs: 0, outputs: 5_000, bytes: 100, writes: 1 },
@@ -138,7 +140,8 @@ test.for([
   { inputs: 0, outputs: 5, bytes: 900_000, writes: 12 },
 ])(
   "commits $inputs inputs and $outputs outputs of $bytes bytes with $writes writes",
-  async ({ inputs, outputs, bytes, writes: writeCount }) => {
+  async ({ inputs, outputs, bytes, writes: writeCount }, { skip }) => {
+    keepInCiIf(inputs <= 100 && outputs <= 100, skip);
     const { aws, calls, listRows, startGateway } = await start(inputs);
     const { token, receive } = await startGateway("a");
     const { client, batch, commit } = await receive();
@@ -165,7 +168,8 @@ test.for([
 describe.for(Object.entries(steps))(
   "each input has its outputs once",
   ([step, [isStep, isDecided]]) => {
-    test(`if ${step} lose a response`, async () => {
+    test(`if ${step} lose a response`, async ({ skip }) => {
+      keepInCiIf(step === "the transaction" || step === "early markers", skip);
       const { aws, startGateway } = await start(250);
       const { token, receive, finishJob } = await startGateway("a");
       const { report } = await receive();
@@ -180,7 +184,8 @@ describe.for(Object.entries(steps))(
       expect([await finishJob(), lostCount]).toEqual([0, 1]);
     });
 
-    test(`if ${step} fail for a minute`, async () => {
+    test(`if ${step} fail for a minute`, async ({ skip }) => {
+      keepInCiIf(step === "an early row" || step === "marking as sent", skip);
       const { aws, startGateway } = await start(250);
       const { token, receive, finishJob } = await startGateway("a");
       const { client, report } = await receive();
@@ -198,7 +203,8 @@ describe.for(Object.entries(steps))(
       expect(await finishJob()).toBe(isDecided ? 0 : 250);
     });
 
-    test(`if the gateway dies at ${step}`, async () => {
+    test(`if the gateway dies at ${step}`, async ({ skip }) => {
+      keepInCiIf(step === "the transaction" || step === "the sends", skip);
       const { aws, calls, startGateway } = await start(250);
       const [victim, survivor] = [await startGateway("a"), await startGateway("b")];
       const { report } = await victim.receive();
@@ -321,21 +327,25 @@ describe("after SQS has delivered a commit's inputs to a second gateway", () => 
   test.for([
     ["the same", 0],
     ["only the early", 100],
-  ] as const)("a second commit of %s inputs fails, and keeps the markers", async ([, skipped]) => {
-    const { aws, second, job, cannotHide } = await startPair();
-    aws.interfere((call) => (cannotHide(call) ? serverError : undefined));
-    const rival = await second.receive(90_000);
-    expect(toTexts(rival.batch)).toEqual(toTexts(job.batch));
-    aws.interfere((call) => (cannotHide(call) || isDelete(call) ? serverError : undefined));
-    await job.report(1);
-    await expect(rival.report(1, rival.batch.slice(skipped))).rejects.toThrow();
-    await sleep(15_000);
-    aws.interfere((call) => (cannotHide(call) ? serverError : undefined));
-    expect(await second.finishJob()).toBe(0);
-    expect(second.problems.map(({ message }) => message)).toContainEqual(
-      expect.stringContaining("sent nothing and closed the connection"),
-    );
-  });
+  ] as const)(
+    "a second commit of %s inputs fails, and keeps the markers",
+    async ([, skipped], { skip }) => {
+      keepInCiIf(skipped > 0, skip);
+      const { aws, second, job, cannotHide } = await startPair();
+      aws.interfere((call) => (cannotHide(call) ? serverError : undefined));
+      const rival = await second.receive(90_000);
+      expect(toTexts(rival.batch)).toEqual(toTexts(job.batch));
+      aws.interfere((call) => (cannotHide(call) || isDelete(call) ? serverError : undefined));
+      await job.report(1);
+      await expect(rival.report(1, rival.batch.slice(skipped))).rejects.toThrow();
+      await sleep(15_000);
+      aws.interfere((call) => (cannotHide(call) ? serverError : undefined));
+      expect(await second.finishJob()).toBe(0);
+      expect(second.problems.map(({ message }) => message)).toContainEqual(
+        expect.stringContaining("sent nothing and closed the connection"),
+      );
+    },
+  );
 
   test("only one of two simultaneous commits succeeds", async () => {
     const { aws, first, second, job, cannotHide } = await startPair();

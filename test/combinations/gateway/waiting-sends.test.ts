@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { numbered } from "../../client/fake-broker.ts";
 import { connectJms } from "../../gateway/jms/jms-client.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { connectStomp } from "../../support/stomp-client.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { awsError, startOnVirtualClock } from "./held-setup.ts";
@@ -28,12 +29,13 @@ const producers: Record<string, (setup: Setup, queue: string) => Promise<Send>> 
   },
 };
 
-describe.for(Object.entries(producers))("%s sends", ([, open]) => {
+describe.for(Object.entries(producers))("%s sends", ([protocol, open]) => {
   test.for([
     ["throttles them", throttled],
     ["fails", undefined],
     ["does not answer", "hangs"],
-  ] as const)("wait while SQS %s, and keep their order", async ([, error]) => {
+  ] as const)("wait while SQS %s, and keep their order", async ([, error], { skip }) => {
+    keepInCiIf(protocol === "OpenWire" || error === "hangs", skip);
     const setup = await startOnVirtualClock();
     const send = await open(setup, "out.fifo");
     setup.fail(/^Send/, 100_000, error);

@@ -3,6 +3,7 @@ import { Duration } from "aws-cdk-lib";
 import { describe, expect, test } from "vitest";
 import { captureMetrics } from "../../guarantees/health/account.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { synthesiseBroker } from "../cdk-app.ts";
@@ -68,7 +69,8 @@ describe("a failing target", () => {
 describe("a refused call", () => {
   test.for(["TooManyRequestsException", "AccessDeniedException", "KMSDisabledException"])(
     "with %s uses no retry, and is reported once it lasts",
-    async (name) => {
+    async (name, { skip }) => {
+      keepInCiIf(name !== "KMSDisabledException", skip);
       const world = await startRelays(stacks);
       const metrics = captureMetrics();
       const countFailedCalls = () => metrics.filter((line) => line.relayCallsFailed === 1).length;

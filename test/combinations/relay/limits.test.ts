@@ -4,6 +4,7 @@ import { type CfnFunction, Function as LambdaFunction } from "aws-cdk-lib/aws-la
 import { describe, expect, test } from "vitest";
 import { captureMetrics } from "../../guarantees/health/account.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { addFunction, synthesiseBroker } from "../cdk-app.ts";
@@ -46,7 +47,8 @@ describe("an imported target whose timeout was raised", () => {
   test.for([
     ["orders", 2, imported],
     ["steps.fifo", 4, importedFifo],
-  ] as const)("runs each long message of %s once", async ([name, count, stacks]) => {
+  ] as const)("runs each long message of %s once", async ([name, count, stacks], { skip }) => {
+    keepInCiIf(name === "steps.fifo", skip);
     const { aws, target, sendTo, listBodies } = await startRelays(stacks);
     target.respond = () => sleep(5 * minuteMs);
     aws.throttledFunctions.add(findRelayArn(stacks));
@@ -94,7 +96,8 @@ describe("an imported target whose timeout was raised", () => {
     ["steps.fifo", importedFifo, ["a", "b"], ["ab", "a", "a", "b"]],
   ] as const)(
     "dead-letters a message of %s that outlasts the relay, and never overlaps its calls",
-    async ([name, stacks, bodies, expected]) => {
+    async ([name, stacks, bodies, expected], { skip }) => {
+      keepInCiIf(name === "steps.fifo", skip);
       const { aws, admin, calls, target, sendTo, takeDeadLetters } = await startRelays(stacks);
       target.respond = ({ Records }) => sleep(Records[0]?.body === "a" ? 20 * minuteMs : 0);
       aws.throttledFunctions.add(findRelayArn(stacks));

@@ -6,6 +6,7 @@ import { buildNetwork } from "../../../infra/stack/build-network.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { readStack } from "../../../local/template/template.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { anApp } from "../../support/template/networks.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { regions } from "../network.ts";
@@ -108,7 +109,8 @@ test.for([
   ["the tables of both regions hang", [regions.us, regions.eu], 15],
 ] as const)(
   "has time to call the target for an old message while %s",
-  async ([, hanging, minutes]) => {
+  async ([, hanging, minutes], { skip }) => {
+    keepInCiIf(hanging.length === 2, skip);
     const { aws, send, listBodies } = await startRelays(stacks);
     aws.concurrencyLimits.set(targetArn, 0);
     await send("orders", "a");

@@ -9,6 +9,7 @@ import { buildNetwork } from "../../../infra/stack/build-network.ts";
 import { accountId } from "../../../local/resources/resource-type.ts";
 import { readStack } from "../../../local/template/template.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { anApp } from "../../support/template/networks.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { addFunction } from "../cdk-app.ts";
@@ -86,7 +87,8 @@ test("each record names its relay's sourceQueue, also after a recovery", async (
 test.for([
   ["stays in its region", withSource.orders, [regions.us]],
   ["can move with a count of 1", without.orders, [regions.us, regions.eu]],
-] as const)("a backlog of over 1,000 messages %s", async ([, stacks, expected]) => {
+] as const)("a backlog of over 1,000 messages %s", async ([, stacks, expected], { skip }) => {
+  keepInCiIf(expected.length === 1, skip);
   const { target, calls, send, sendTo } = await startRelays(stacks);
   target.respond = () => sleep(20_000);
   await Promise.all(
@@ -105,7 +107,8 @@ test.for([
   ["steps.fifo", "functions"],
 ] as const)(
   "a busy relay of %s gets its sourceQueue, starting with the %s",
-  async ([name, first]) => {
+  async ([name, first], { skip }) => {
+    keepInCiIf((name === "orders") === (first === "functions"), skip);
     const { aws, calls, target, send, listBodies, listRecords } = await startRelays(without[name]);
     target.respond = () => sleep(3_000);
     const bodies = numbered(150);

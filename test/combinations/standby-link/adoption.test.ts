@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { SpanMqError } from "../../../client/index.ts";
 import { createSqsEndpoint } from "../../../sidecar/endpoint.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { aFunction, aHandlerModule } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { brokers, regions } from "../network.ts";
@@ -148,7 +149,8 @@ test.for([
   { order: "eu us grants", codes: ofOldGrants },
 ])(
   "a promotion repeats nothing that was handled while sync was deployed as: $order",
-  async ({ order, codes }) => {
+  async ({ order, codes }, { skip }) => {
+    keepInCiIf(order === "grants us eu" || order === "eu us grants", skip);
     const { aws, calls, deployStep, finish, openAdmin } = await startTraffic();
     for (const step of order.split(" ")) await deployStep(step, sync);
     calls.length = 0;

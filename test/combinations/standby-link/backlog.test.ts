@@ -1,6 +1,7 @@
 // The messages that wait when a running network gets its standby.
 import { expect, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { getAddresses, regions } from "../network.ts";
 import { pair, prepareBoth, selectGaps, startNetwork } from "./new-standby.ts";
@@ -179,7 +180,8 @@ function readPayload({ Payload }: Record<string, unknown>): string {
 
 test.for(["offline", "stuck"])(
   "recovers a new event for a durable subscriber that has been %s since before the standby",
-  async (state) => {
+  async (state, { skip }) => {
+    keepInCiIf(state === "offline", skip);
     const { aws, us, deploy, openAdmin } = await start();
     const released = Promise.withResolvers<void>();
     const subscriber = await us.subscribeDurable("events", "history", () => released.promise);

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse } from "jsonc-parser";
 import { expect, test } from "vitest";
 import { accountId } from "../../../local/resources/resource-type.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { aFunction, aHandlerModule, toModules } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "../enforced-account.ts";
@@ -35,30 +36,34 @@ async function start(guide: string, heading: string, queue: string) {
 test.for([
   ["us", "eu"],
   ["eu", "us"],
-] as const)("the ordering recipe recovers ten confirmed sends of %s", async ([from, to]) => {
-  const queue = "orders.fifo";
-  const { aws, admin, role, received } = await start("ordering", "Give the queue a home", queue);
-  async function send(broker: typeof from, texts: readonly string[]): Promise<void> {
-    const connection = await role.connect(broker);
-    for (const text of texts) await connection.send(queue, text, { groupId: "o-1" });
-    await connection.close();
-  }
-  const sent = Array.from({ length: 10 }, (_, index) => `event ${index}`);
-  // With Lambda's polling stopped, no broker routes or copies the sends.
-  for (const name of [`spanmq-shop-${from}-dispatch`, `app-${from}`])
-    aws.throttledFunctions.add(`arn:aws:lambda:${regions[from]}:${accountId}:function:${name}`);
-  await sleep(30_000);
-  await send(from, sent);
-  aws.fail(regions[from], "hang");
-  await sleep(60_000);
-  expect(received).toEqual([]);
+] as const)(
+  "the ordering recipe recovers ten confirmed sends of %s",
+  async ([from, to], { skip }) => {
+    keepInCiIf(from === "us", skip);
+    const queue = "orders.fifo";
+    const { aws, admin, role, received } = await start("ordering", "Give the queue a home", queue);
+    async function send(broker: typeof from, texts: readonly string[]): Promise<void> {
+      const connection = await role.connect(broker);
+      for (const text of texts) await connection.send(queue, text, { groupId: "o-1" });
+      await connection.close();
+    }
+    const sent = Array.from({ length: 10 }, (_, index) => `event ${index}`);
+    // With Lambda's polling stopped, no broker routes or copies the sends.
+    for (const name of [`spanmq-shop-${from}-dispatch`, `app-${from}`])
+      aws.throttledFunctions.add(`arn:aws:lambda:${regions[from]}:${accountId}:function:${name}`);
+    await sleep(30_000);
+    await send(from, sent);
+    aws.fail(regions[from], "hang");
+    await sleep(60_000);
+    expect(received).toEqual([]);
 
-  await admin.promote({ from, to });
-  await send(to, ["later"]);
+    await admin.promote({ from, to });
+    await send(to, ["later"]);
 
-  await sleep(300_000);
-  expect(received).toEqual([...sent, "later"]);
-});
+    await sleep(300_000);
+    expect(received).toEqual([...sent, "later"]);
+  },
+);
 
 test("the standby gets no copy of an exempt queue's message", async () => {
   const queue = "metrics.cpu";

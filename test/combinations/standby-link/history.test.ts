@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { connect, type SendOptions, transactional } from "../../../client/index.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "../enforced-account.ts";
 import { getAddresses, getTable, regions } from "../network.ts";
@@ -273,7 +274,8 @@ test.for([
   ["topic://events", "ledger", {}],
 ] as const)(
   "a replay of %s commits nothing again at the standby (%s, %j)",
-  async ([destination, queue, options]) => {
+  async ([destination, queue, options], { skip }) => {
+    keepInCiIf(queue !== "payments", skip);
     const { clients, openAdmin, since } = await start();
     const [arrivals, commits] = [[] as string[], [] as string[]];
     for (const broker of brokers) {
@@ -305,7 +307,8 @@ test.for([
   ["has no consumer behind a static link", "static"],
   ["is behind a stopped link", "payments"],
   ["has paused the queue", "payments"],
-] as const)("a replay reaches a consumer if the primary %s", async ([state, queue]) => {
+] as const)("a replay reaches a consumer if the primary %s", async ([state, queue], { skip }) => {
+  keepInCiIf(queue === "payments", skip);
   const { clients, collect, openAdmin, since } = await start();
   const admin = await openAdmin();
   const texts = await collect(queue, state.startsWith("has no") ? ["eu"] : ["us"]);

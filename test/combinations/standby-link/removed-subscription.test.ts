@@ -1,6 +1,7 @@
 // Follows "Removing a subscription" in docs/operations/changing.md, while a client publishes.
 import { expect, onTestFinished, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { prepareNetwork } from "../enforced-account.ts";
 import { regions } from "../network.ts";
@@ -64,7 +65,8 @@ test.for([
   ["a narrowed selector", narrowed],
 ] as const)(
   "a promotion after %s sends nothing that the subscription left out",
-  async ([, next]) => {
+  async ([, next], { skip }) => {
+    keepInCiIf(next === narrowed, skip);
     const { promote, collect } = await changeUnderTraffic(next);
     const mail = await collect("eu", "mail");
     expect(await promote()).toMatchObject({ total: 0 });

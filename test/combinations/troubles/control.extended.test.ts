@@ -29,7 +29,6 @@ const hangOnce = ({ number, run, connection }: Job) =>
 
 const troubles: Record<string, Trouble> = {
   "one query hangs, and holds the only connection": {
-    isSample: true,
     work: hangOnce,
     async play({ send }) {
       for (let minute = 0; minute < 20; minute += 1) await sleep(60_000).then(() => send(1));

@@ -7,6 +7,7 @@ import {
   transactional,
 } from "../../../client/index.ts";
 import { createFakeConnection } from "../../../local/fake/connection.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { never } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -42,7 +43,8 @@ describe("suspects", () => {
     { isMiddy: false, batchSize: 10, count: 200, maxCalls: 70, maxWrites: 7 },
   ])(
     "return to batches of $batchSize after a dependency hangs (middy: $isMiddy)",
-    async ({ isMiddy, batchSize, count, maxCalls, maxWrites }) => {
+    async ({ isMiddy, batchSize, count, maxCalls, maxWrites }, { skip }) => {
+      keepInCiIf(batchSize < 500, skip);
       const sizes: number[] = [];
       const world = await startForms(
         { bulk: recordSizes(sizes, isMiddy, batchSize) },
