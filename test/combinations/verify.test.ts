@@ -58,18 +58,8 @@ test("fails if dispatch may not send, and removes the destinations", async () =>
   expect(listChecks(report, "failed")).toEqual(["queue us -> eu", "reply us -> eu"]);
   expect(report.checks[0]?.message).toBe("The message did not arrive within 25 s");
   await sleep(deletionMs);
+  // The default policy keeps NON_PERSISTENT dead letters, which would add a queue.
   expect(world.listResources()).toEqual(before);
-});
-
-test("leaves no dead letters after a failure, although the default policy keeps NON_PERSISTENT ones", async () => {
-  const world = await startVerifyWorld(linked);
-  const restore = world.revoke("spanmq-shop-eu-dispatch", "sqs:SendMessage");
-  const running = world.verify("-b", "us", "--timeout", "25s");
-  await sleep(70_000);
-  restore();
-  expect(listChecks(await running, "failed")).toContain("queue us -> eu");
-  await sleep(deletionMs);
-  expect(world.listResources().join()).not.toMatch(/DLQ|spanmq-verify/);
 });
 
 test.for(["sqs:ReceiveMessage", "sqs:DeleteMessage"])(
