@@ -60,7 +60,17 @@ export function parseAppNetwork(app: App) {
   return parseNetworkOrThrow(toNetworkFile(app), accountId);
 }
 
+/** Most tests start from the same app. */
+const synthesised = new Map<string, Record<Broker, Stack>>();
+
 export function synthesiseApp(app: App): Record<Broker, Stack> {
+  const key = JSON.stringify(app);
+  const stacks = synthesised.get(key) ?? buildStacks(app);
+  synthesised.set(key, stacks);
+  return stacks;
+}
+
+function buildStacks(app: App): Record<Broker, Stack> {
   const root = anApp();
   const network = parseAppNetwork(app);
   for (const stack of buildNetwork(root, network)) {
