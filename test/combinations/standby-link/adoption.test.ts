@@ -39,17 +39,17 @@ const { none, sync, prepare } = prepareBoth(
 );
 
 /** Both regions send, so each consumer also gets forwarded messages. */
-async function startTraffic() {
+async function startTraffic(first = none) {
   const sent: string[] = [];
   const received: string[] = [];
   const problems: Error[] = [];
   const onProblem = (problem: Error) => void problems.push(problem);
   const record = ({ text }: { text: string }) => void received.push(text);
   const module = aHandlerModule(record, onProblem);
-  const world = await startNetwork(none, { [handler.functionName]: module });
+  const world = await startNetwork(first, { [handler.functionName]: module });
   const grantRoles = ({ network }: typeof none) =>
     brokers.map((broker) => world.grant(`app-${broker}`, selection, { network, broker }));
-  const roles = grantRoles(none);
+  const roles = grantRoles(first);
   const connections = await Promise.all(roles.map((role, index) => role.connect(brokers[index])));
   for (const connection of connections) onTestFinished(() => connection.close());
   const [[us], [role]] = [connections, roles];
@@ -99,8 +99,8 @@ async function startTraffic() {
   });
 
   /** The function's role is part of the broker's stack here, so this restores or replaces it. */
-  const functionRoles = new Map([[none, world.principals.get(handler.functionName)]]);
-  let grants = none;
+  const functionRoles = new Map([[first, world.principals.get(handler.functionName)]]);
+  let grants = first;
   function applyFunctionRole(): void {
     const principal = functionRoles.get(grants);
     if (principal) world.principals.set(handler.functionName, principal);
@@ -167,9 +167,8 @@ test.for([
   },
 );
 
-test("a running network removes its standby again", async () => {
-  const { deployStep, finish } = await startTraffic();
-  for (const step of ["grants", "us", "eu"]) await deployStep(step, sync);
+test("a running network removes its standby", async () => {
+  const { deployStep, finish } = await startTraffic(sync);
   for (const next of [prepare({ standby: "async" }), none])
     for (const step of ["us", "eu", "grants"]) await deployStep(step, next);
 
