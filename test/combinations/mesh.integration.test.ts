@@ -29,8 +29,9 @@ test("both regions go on working after their workers restart in turn", async () 
   }
   const workers = { us: await startWorker("us"), eu: await startWorker("eu") };
   await sleep(minuteMs);
-  const sent = await Promise.all(Array.from({ length: 480 }, () => workers.us.send("jobs", "job")));
-  const deadline = sleep(25 * minuteMs);
+  const sent = await Promise.all(Array.from({ length: 240 }, () => workers.us.send("jobs", "job")));
+  // Two workers need ten minutes for these jobs, and one needs twenty.
+  const deadline = sleep(14 * minuteMs);
   for (const broker of ["us", "eu"] as const) {
     await sleep(minuteMs);
     await workers[broker].close();

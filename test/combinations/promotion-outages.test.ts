@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { accountId } from "../../local/resources/resource-type.ts";
 import { numbered } from "../client/fake-broker.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import { prepareNetwork, startEnforcedAccount } from "./enforced-account.ts";
 import { regions } from "./network.ts";
@@ -68,26 +69,31 @@ test("fills the gap of promoted subscriptions within two minutes of the repair",
   expect(listReceived()).toEqual(sent.toSorted());
 });
 
-test("repeats nothing when a promotion ends right after an hour's outage", async () => {
-  const { aws, admin, open, record, listReceived } = await start();
-  const [us, eu] = [await open("us"), await open("eu")];
-  await us.consume("orders", record);
-  await us.ready();
-  aws.failService(regions.us, "dynamodb");
-  for (const text of numbered(20)) {
-    await us.send("orders", text);
-    await sleep(3 * minuteMs);
-  }
-  await admin.promote(pair);
-  await eu.consume("orders", record);
+// The back-off reaches its cap within the shorter outage.
+test.for([4, 60])(
+  "repeats nothing when a promotion ends right after an outage of %i minutes",
+  async (minutes, { skip }) => {
+    keepInCiIf(minutes === 4, skip);
+    const { aws, admin, open, record, listReceived } = await start();
+    const [us, eu] = [await open("us"), await open("eu")];
+    await us.consume("orders", record);
+    await us.ready();
+    aws.failService(regions.us, "dynamodb");
+    for (const text of numbered(20)) {
+      await us.send("orders", text);
+      await sleep((minutes * minuteMs) / 20);
+    }
+    await admin.promote(pair);
+    await eu.consume("orders", record);
 
-  aws.restore(regions.us);
-  await sleep(30_000);
-  await admin.endPromotion(pair);
-  await sleep(31 * minuteMs);
+    aws.restore(regions.us);
+    await sleep(30_000);
+    await admin.endPromotion(pair);
+    await sleep((minutes / 2 + 1) * minuteMs);
 
-  expect(listReceived()).toEqual(numbered(20).toSorted());
-});
+    expect(listReceived()).toEqual(numbered(20).toSorted());
+  },
+);
 
 test("repeats nothing when the primary's dispatch returns before its control", async () => {
   const { aws, admin, open, record, listReceived } = await start();
