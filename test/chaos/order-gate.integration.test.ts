@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { BacklogRecord } from "../../core/ports/queues.ts";
 import { summariseOrder } from "../support/histories/order-gate.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import type { Disturbance } from "../support/simulator/disturbance.ts";
 import { findViolations } from "./invariants.ts";
 import { runHandoverSeed } from "./network/handover-scenario.ts";
@@ -44,7 +45,8 @@ test.for([
   { seed: 231213, consumers: "exclusive consumers at two brokers" },
   { seed: 875088, consumers: "plain consumers at three brokers" },
   { seed: 813516, consumers: "prefetching consumers at two brokers" },
-])("a race among $consumers costs nothing but best-effort order", async ({ seed }) => {
+])("a race among $consumers costs nothing but best-effort order", async ({ seed }, { skip }) => {
+  keepInCiIf(seed === 177400, skip);
   const result = await runHandoverSeed(seed);
   expect(result.order?.isPromised).toBe(false);
   expect(findViolations(result)).toEqual([]);

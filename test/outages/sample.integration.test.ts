@@ -1,7 +1,6 @@
 // The cases for which CI has time. `npm run outages` runs all of them.
 import { testOutage } from "./run.ts";
 
-testOutage({ service: "dynamodb", minutes: 20, promotion: false });
 testOutage({ service: "dynamodb", minutes: 20, promotion: true });
-testOutage({ service: "sns", minutes: 20, promotion: false });
+testOutage({ service: "sns", minutes: 5, promotion: false });
 testOutage({ service: "lambda-invocations", minutes: 5, promotion: false });

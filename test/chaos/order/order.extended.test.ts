@@ -17,16 +17,23 @@ async function listViolations(
 
 // The patches in test/faults that name these two tests are caught by seeds 1, 50, 60 and 96.
 test("a FIFO queue with a home delivers every group in order under faults", async () => {
-  expect(await listViolations([1, 2, 4, 5, 7, 11, 17, 37, 50, 55])).toEqual([]);
+  expect(await listViolations([1, 2, 50])).toEqual([]);
 });
 
 test("a FIFO topic delivers every group in order to its durable subscribers under faults", async () => {
-  expect(await listViolations([3, 6, 9, 12, 36, 60, 96])).toEqual([]);
+  expect(await listViolations([3, 60, 96])).toEqual([]);
 });
 
 test("groups stay in order while batched claims fail", async () => {
   expect(await listViolations([1, 2, 3], true)).toEqual([]);
 });
+
+test.runIf(runsReleaseTests)(
+  "further queues and topics keep their order under faults",
+  async () => {
+    expect(await listViolations([4, 5, 6, 7, 9, 11, 12, 17, 36, 37, 55])).toEqual([]);
+  },
+);
 
 test.runIf(runsReleaseTests)("a seed repeats its run", async () => {
   expect(await runOrderScenario(1)).toEqual(await runOrderScenario(1));

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../support/simulator/network.ts";
 import { networkOf, pair } from "../../support/simulator/topologies.ts";
@@ -152,7 +153,7 @@ describe("after any history", () => {
         expect(clients.flatMap((client) => client.bodies()).toSorted()).toEqual(sent.toSorted());
         expect(network.problems()).toEqual([]);
       }),
-      { numRuns: 40 },
+      { numRuns: runsReleaseTests ? 40 : 10 },
     );
   });
 });

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import type { SimulatedClient } from "../../support/simulator/client.ts";
 import {
   findQueuedBodies,
@@ -99,6 +100,6 @@ test("no message is lost or duplicated as consumers connect and disconnect", asy
         expect(net.problems()).toEqual([]);
       },
     ),
-    { numRuns: 15 },
+    { numRuns: runsReleaseTests ? 15 : 5 },
   );
 });

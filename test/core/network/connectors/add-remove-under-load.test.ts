@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { minuteMs } from "../../../support/durations.ts";
+import { runsReleaseTests } from "../../../support/release-only.ts";
 import { bodies, simulate } from "../../../support/simulator/network.ts";
 import { networkOf } from "../../../support/simulator/topologies.ts";
 
@@ -74,6 +75,6 @@ test("adding and removing a connector under load keeps the queue's address and d
       ).toEqual(sent.toSorted());
       expect(net.problems()).toEqual([]);
     }),
-    { numRuns: 10 },
+    { numRuns: runsReleaseTests ? 10 : 3 },
   );
 });

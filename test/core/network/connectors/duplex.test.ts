@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { NetworkInput } from "../../../../core/config/define-network.ts";
+import { runsReleaseTests } from "../../../support/release-only.ts";
 import type { SimulatedClient } from "../../../support/simulator/client.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 import { someConnector } from "../../config/arbitraries.ts";
@@ -112,6 +113,6 @@ test("DUP-2 a duplex connector behaves like two one-way connectors for any setti
         expect(duplex.problems).toEqual([]);
       },
     ),
-    { numRuns: 25 },
+    { numRuns: runsReleaseTests ? 25 : 8 },
   );
 });

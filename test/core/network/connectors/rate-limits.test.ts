@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { secondMs } from "../../../support/durations.ts";
+import { runsReleaseTests } from "../../../support/release-only.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 import { type Connector, networkOf, star } from "../../../support/simulator/topologies.ts";
 
@@ -252,7 +253,7 @@ test("REP-4 any burst pattern respects the rate limit and is fully delivered", a
         expect(Math.max(...within)).toBeLessThanOrEqual(2 * rateLimit);
       },
     ),
-    { numRuns: 15 },
+    { numRuns: runsReleaseTests ? 15 : 5 },
   );
 });
 

@@ -4,6 +4,7 @@ import { findReadinessBlockers } from "../../../../core/broker/destinations/read
 import { linkId } from "../../../../core/ids.ts";
 import { minuteMs } from "../../../support/durations.ts";
 import { sha256 } from "../../../support/hash.ts";
+import { runsReleaseTests } from "../../../support/release-only.ts";
 import type { SimulatedClient } from "../../../support/simulator/client.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
 import { type Connector, networkOf } from "../../../support/simulator/topologies.ts";
@@ -348,7 +349,7 @@ describe("after any history", () => {
         expect(clients.flatMap((client) => client.bodies()).toSorted()).toEqual(sent.toSorted());
         expect(net.problems()).toEqual([]);
       }),
-      { numRuns: 40 },
+      { numRuns: runsReleaseTests ? 40 : 10 },
     );
   });
 });

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { minuteMs } from "../../../support/durations.ts";
+import { runsReleaseTests } from "../../../support/release-only.ts";
 import type { SimulatedClient } from "../../../support/simulator/client.ts";
 import {
   findQueuedBodies,
@@ -130,6 +131,6 @@ test("each message is delivered once to a matching consumer, or stays queued if 
         expect(net.problems()).toEqual([]);
       },
     ),
-    { numRuns: 15 },
+    { numRuns: runsReleaseTests ? 15 : 5 },
   );
 });

@@ -15,7 +15,7 @@ export function testStories(
   stories: Record<string, Story>,
   report?: (title: string, history: History) => void,
 ): void {
-  for (const [title, { decisions, keepsOrder, ...plan }] of Object.entries(stories))
+  for (const [title, { decisions, keepsOrder, runsInCi: _, ...plan }] of Object.entries(stories))
     test(title, options, async () => {
       const history = await runPlan({ seed, ...plan });
       report?.(title, history);

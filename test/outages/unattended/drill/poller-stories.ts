@@ -7,10 +7,10 @@ const oneCycle = ["eu promoted", "eu ended"] as const;
 const backlog = { at: 40, kind: "stall", broker: "us", seconds: 70 } as const;
 const outage = { at: 100, kind: "outage", broker: "us", mode: "hang", seconds: 400 } as const;
 
-/** CI runs these. */
 export const quickPollerStories: Record<string, Story> = {
   "plain pollers outlive their region": {
     ...common,
+    runsInCi: true,
     hasScheduledMessages: false,
     events: [backlog, outage],
     decisions: oneCycle,

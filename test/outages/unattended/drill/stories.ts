@@ -9,6 +9,8 @@ export interface Story extends Omit<Plan, "seed"> {
   readonly decisions?: readonly Milestone[];
   /** FIFO groups keep their order even across the producers' moves. */
   readonly keepsOrder?: true;
+  /** CI has time for one plan of each kind of consumer and of decision. */
+  readonly runsInCi?: true;
 }
 
 type Service = NonNullable<Extract<Fault, { kind: "outage" }>["service"]>;
@@ -22,7 +24,7 @@ function fail(broker: "us" | "eu", seconds: number, service?: Service, mode: Out
   return { at: 100, kind: "outage", broker, ...(service && { service }), mode, seconds } as const;
 }
 
-/** Each of these once broke a rule. CI runs them. */
+/** Each of these once broke a rule. */
 export const regressions: Record<string, Story> = {
   "the shares of a recovery die between their writes": {
     hasScheduledMessages: false,
@@ -38,6 +40,7 @@ export const regressions: Record<string, Story> = {
     keepsOrder: true,
   },
   "a broker that is promoted soon after its own outage gets the producers": {
+    runsInCi: true,
     seed: 731_014,
     consumers: "worker",
     hasBursts: true,
@@ -70,6 +73,7 @@ export const regressions: Record<string, Story> = {
     decisions: ["us promoted", "us ended"],
   },
   "a standby that fails briefly before it decides waits for its failed batch of receipts": {
+    runsInCi: true,
     seed: 838_550,
     consumers: "relay",
     promoteAfter: 60,
@@ -94,6 +98,7 @@ export const regressions: Record<string, Story> = {
     ],
   },
   "a promotion during an end wins": {
+    runsInCi: true,
     hasScheduledMessages: false,
     events: [
       { at: 10, kind: "promote", broker: "eu", via: "cli" },
@@ -159,6 +164,7 @@ export const regressions: Record<string, Story> = {
     decisions: oneCycle,
   },
   "a primary that returns just after the decision keeps the order of its first FIFO messages": {
+    runsInCi: true,
     seed: 8_007,
     hasScheduledMessages: false,
     hasBursts: true,
@@ -180,9 +186,10 @@ export const regressions: Record<string, Story> = {
   },
 };
 
-/** What a standby must recover after an earlier outage or a rehearsal. CI runs these too. */
+/** What a standby must recover after an earlier outage or a rehearsal. */
 export const laterFailures: Record<string, Story> = {
   "a standby that was down has every copy, receipt and dead letter three minutes later": {
+    runsInCi: true,
     ...quick,
     events: [
       { ...backlog, seconds: 350 },
@@ -203,6 +210,7 @@ export const laterFailures: Record<string, Story> = {
     decisions: oneCycle,
   },
   "a promotion waits for the records that the standby's outage has hidden": {
+    runsInCi: true,
     ...quick,
     events: [
       fail("eu", 50, "lambda-invocations"),
