@@ -6,6 +6,7 @@ import { regions } from "../../combinations/network.ts";
 import type { Broker } from "../../combinations/plan.ts";
 import { minuteMs } from "../../support/durations.ts";
 import { type ConsumeOptions, connectOpenWire } from "../../support/openwire-client.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { runWithFailover, sessions } from "./sessions.ts";
 import { startGateways } from "./world.ts";
@@ -134,7 +135,8 @@ test("never splits the subscription of a periodic job that has a steady backlog"
 
 test.for([minuteMs, 60 * minuteMs])(
   "gives every message to a subscriber that restarts every %i ms",
-  async (intervalMs) => {
+  async (intervalMs, { skip }) => {
+    keepInCiIf(intervalMs === minuteMs, skip);
     const { subscribe, listAlarms, send, getPort } = await start();
     await subscribe("eu", "all");
     for (const text of ["first", "second", "third"]) {
@@ -194,7 +196,8 @@ test("refuses a subscription again after another promotion", async () => {
 
 test.for([100, 50_000, 150_000])(
   "ends the moves of a client with a subscription at each broker, that retries after %i ms",
-  async (retryMs) => {
+  async (retryMs, { skip }) => {
+    keepInCiIf(retryMs !== 50_000, skip);
     const { subscribe, listAlarms, getPort } = await start();
     await Promise.all([subscribe("us", "a"), subscribe("eu", "b")]);
     await subscribe("eu", "c");

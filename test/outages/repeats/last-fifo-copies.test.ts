@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { createBodies, defineNetwork, pair, regions, startWorld } from "./world.ts";
 
 test.for(["its functions", "its region"])(
   "FIFO messages from just before the decision keep their order if the home has lost %s",
-  async (loss) => {
+  async (loss, { skip }) => {
+    keepInCiIf(loss === "its functions", skip);
     const { aws, admin, eu, stop, handle, handled } = await startWorld(
       defineNetwork([], { hasHome: true }),
     );
@@ -98,7 +100,8 @@ test.for(
   ),
 )(
   "FIFO messages from $sender keep their order if the home confirms, and routes $seconds s later",
-  async ({ sender, seconds }) => {
+  async ({ sender, seconds }, { skip }) => {
+    keepInCiIf(seconds === (sender === "eu" ? 35 : 200), skip);
     const world = await startWorld(defineNetwork([], { hasHome: true }));
     const { admin, eu, stop, resume, handle, handled } = world;
     const steps = createBodies("step", 30);

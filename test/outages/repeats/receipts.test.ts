@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { createBodies, pair, regions, startWorld, twoRegions } from "./world.ts";
 
@@ -62,7 +63,8 @@ test("a promotion repeats no confirmed work if the standby's control is late", a
 
 test.for([0, 4.5])(
   "a promotion repeats no work of a primary that has just returned, and confirms after %d s",
-  async (seconds) => {
+  async (seconds, { skip }) => {
+    keepInCiIf(seconds > 0, skip);
     // SQS's counts do not show the first receipts yet, so they do not delay the decision.
     const world = await startWorld(twoRegions(), { depthLag: { depthLagMs: 60_000 } });
     const { aws, admin, us, stop, resume, handled } = world;

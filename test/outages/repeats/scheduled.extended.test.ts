@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
-import { runsReleaseTests } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import {
   createBodies,
@@ -125,7 +125,8 @@ test.for([
   { delayMinutes: 22, downMinutes: 14 },
 ])(
   "a message with a delay of $delayMinutes minutes runs once, if a promoted standby is down for $downMinutes",
-  async ({ delayMinutes, downMinutes }) => {
+  async ({ delayMinutes, downMinutes }, { skip }) => {
+    keepInCiIf(delayMinutes !== 25, skip);
     const { aws, admin, us, handled } = await startWorld();
     const orders = createBodies("order", 5);
     await admin.promote(pair);

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Call } from "../../support/virtual-aws/sdk.ts";
@@ -58,24 +59,28 @@ test("a promotion's messages reach a third region that has the only consumer", a
 test.for([
   ["is denied", createAwsError("AccessDeniedException", "not allowed")],
   ["hangs", "hangs"],
-] as const)("dispatch routes a backlog if its read at the standby %s", async ([, failure]) => {
-  const { aws, us, stop, resume, handled } = await startWorld(threeRegions());
-  let checks = 0;
-  aws.interfere((call) => {
-    if (!isStandbyCheck(call)) return undefined;
-    checks += 1;
-    return failure;
-  });
-  for (const text of orders.slice(0, 10)) await us.send("orders", text);
-  await sleep(2_000);
-  expect(checks).toBe(0);
-  stop("us", ["dispatch"]);
-  for (const text of orders.slice(10)) await us.send("orders", text);
-  await sleep(40_000);
+] as const)(
+  "dispatch routes a backlog if its read at the standby %s",
+  async ([, failure], { skip }) => {
+    keepInCiIf(failure === "hangs", skip);
+    const { aws, us, stop, resume, handled } = await startWorld(threeRegions());
+    let checks = 0;
+    aws.interfere((call) => {
+      if (!isStandbyCheck(call)) return undefined;
+      checks += 1;
+      return failure;
+    });
+    for (const text of orders.slice(0, 10)) await us.send("orders", text);
+    await sleep(2_000);
+    expect(checks).toBe(0);
+    stop("us", ["dispatch"]);
+    for (const text of orders.slice(10)) await us.send("orders", text);
+    await sleep(40_000);
 
-  resume();
-  await sleep(10_000);
+    resume();
+    await sleep(10_000);
 
-  expect(handled.toSorted()).toEqual(orders);
-  expect(checks).toBeGreaterThan(0);
-});
+    expect(handled.toSorted()).toEqual(orders);
+    expect(checks).toBeGreaterThan(0);
+  },
+);

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { dayMs } from "../../../core/delivery/retention.ts";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
 import { type Broker, createBodies, pair, regions, startWorld } from "./world.ts";
 
@@ -57,7 +58,8 @@ async function skip(ms: number): Promise<void> {
 
 test.for([1, 2])(
   "an outage repeats nothing after a drill that promotes %i times",
-  async (times) => {
+  async (times, { skip }) => {
+    keepInCiIf(times === 2, skip);
     const { aws, admin, subscriber, publish, listHolders, consumeAt } = await start();
     for (let done = 0; done < times; done++) await admin.promote(pair);
     await admin.endPromotion(pair);

@@ -4,6 +4,7 @@ import { drainQueue } from "../../../../core/broker/dispatch/drain/drain.ts";
 import type { DrainRequest } from "../../../../core/model/events.ts";
 import { minuteMs } from "../../../support/durations.ts";
 import { createSeededRandom } from "../../../support/hostile/random.ts";
+import { keepInCiIf } from "../../../support/release-only.ts";
 import { seed } from "../../../support/seed.ts";
 import { runUnlessCrashed } from "../../../support/simulator/disturbance.ts";
 import { bodies, type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
@@ -107,7 +108,8 @@ test("parallel drains are replaced until the backlog has moved", async () => {
 
 test.for([0, 1, 2, 3])(
   "crashes, and lost or repeated invocations and events, lose and repeat no message (run %d)",
-  async (run) => {
+  async (run, { skip }) => {
+    keepInCiIf(run === 0, skip);
     const random = createSeededRandom(seed + run);
     const { net, consumer } = await createBacklog();
     const drains = await runOverlappingDrains(net, 12, {

@@ -1,9 +1,10 @@
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { withPointer } from "../../../../core/message/formats/pointer.ts";
 import { getSubscriptionQueue } from "../../../../core/presence/durable.ts";
 import { toConsumer } from "../../../../core/standby/subscriptions.ts";
 import { dayMs, minuteMs } from "../../../support/durations.ts";
 import { createMemoryBodies } from "../../../support/memory/bodies.ts";
+import { keepInCiIf } from "../../../support/release-only.ts";
 import { simulate } from "../../../support/simulator/network.ts";
 import { networkOf } from "../../../support/simulator/topologies.ts";
 import { ledger, loseRegion, orders, standbyNetwork } from "./journal-scene.ts";
@@ -64,6 +65,9 @@ describe.for([
   ["and its primary is lost for the last 20", 20],
   ["and its primary is lost throughout", 40],
 ] as const)("an event that waits for 40 days %s", ([, lostDays]) => {
+  // In the middle row, the primary and then the standby renew the copy.
+  beforeEach(({ skip }) => keepInCiIf(lostDays === 20, skip));
+
   test("reaches only the subscriptions that lack it", async () => {
     const net = await startTopics();
     const younger = { ...durable, subscriptionName: "younger" };

@@ -8,6 +8,7 @@ import type { NetworkInput } from "../../../../core/config/define-network.ts";
 import { isInterrupted } from "../../../../core/link/reported-state.ts";
 import { minuteMs } from "../../../support/durations.ts";
 import { sha256 } from "../../../support/hash.ts";
+import { keepInCiIf } from "../../../support/release-only.ts";
 import type { SimulatedClient } from "../../../support/simulator/client.ts";
 import { nativeSubscriber } from "../../../support/simulator/native.ts";
 import { type SimulatedNetwork, simulate } from "../../../support/simulator/network.ts";
@@ -160,33 +161,37 @@ describe("a link that lacks a subscription", () => {
     ].map((timing) => ({ name, ...timing })),
   );
 
-  test.for(cases)("reports topic $name if SNS refuses $when", async ({ name, absent, waitMs }) => {
-    const topic = `topic://${name}`;
-    const net = await simulate(pair([name]), { absent, startupMs: waitMs });
-    const refusal = refuseSubscribe(net, name);
-    for (const broker of absent) await net.deploy(broker);
-    const subscriber = net.connect("b");
-    await subscriber.consume(topic);
-    for (const ms of [2 * minuteMs, 30 * minuteMs]) {
-      await net.run(ms);
-      const { state, missingSubscriptions } = await readLink(net);
-      expect(["starting", "interrupted"]).toContain(state);
-      expect(missingSubscriptions).toEqual([topic]);
-      expect(await listFaults(net)).toEqual([expect.stringMatching(/a:out.*denied/)]);
-      expect(await listLinkProblems(net)).toMatchObject([
-        { severity: "error", message: expect.stringContaining(topic) },
-      ]);
-    }
+  test.for(cases)(
+    "reports topic $name if SNS refuses $when",
+    async ({ name, absent, waitMs }, { skip }) => {
+      keepInCiIf(name === "t" || waitMs > 0, skip);
+      const topic = `topic://${name}`;
+      const net = await simulate(pair([name]), { absent, startupMs: waitMs });
+      const refusal = refuseSubscribe(net, name);
+      for (const broker of absent) await net.deploy(broker);
+      const subscriber = net.connect("b");
+      await subscriber.consume(topic);
+      for (const ms of [2 * minuteMs, 30 * minuteMs]) {
+        await net.run(ms);
+        const { state, missingSubscriptions } = await readLink(net);
+        expect(["starting", "interrupted"]).toContain(state);
+        expect(missingSubscriptions).toEqual([topic]);
+        expect(await listFaults(net)).toEqual([expect.stringMatching(/a:out.*denied/)]);
+        expect(await listLinkProblems(net)).toMatchObject([
+          { severity: "error", message: expect.stringContaining(topic) },
+        ]);
+      }
 
-    refusal.mockRestore();
-    await net.run(3 * minuteMs);
-    expect(await readLink(net)).not.toHaveProperty("missingSubscriptions");
-    expect([(await readLink(net)).state, await listFaults(net)]).toEqual(["started", []]);
-    expect(await listBlockers(net, subscriber)).toEqual([]);
-    (name.endsWith(".fifo") ? net.publishInOrder : net.publish)("a", topic, ["m"]);
-    await net.run();
-    expect(subscriber.bodies()).toEqual(["m"]);
-  });
+      refusal.mockRestore();
+      await net.run(3 * minuteMs);
+      expect(await readLink(net)).not.toHaveProperty("missingSubscriptions");
+      expect([(await readLink(net)).state, await listFaults(net)]).toEqual(["started", []]);
+      expect(await listBlockers(net, subscriber)).toEqual([]);
+      (name.endsWith(".fifo") ? net.publishInOrder : net.publish)("a", topic, ["m"]);
+      await net.run();
+      expect(subscriber.bodies()).toEqual(["m"]);
+    },
+  );
 
   test("still carries its other topics and its queues", async () => {
     const staticallyIncludedDestinations = ["topic://t", "topic://u"];

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { keepInCiIf } from "../../../support/release-only.ts";
 import type { SimulatedClient } from "../../../support/simulator/client.ts";
 import { Crash, type Disturbance, noDisturbance } from "../../../support/simulator/disturbance.ts";
 import { simulate } from "../../../support/simulator/network.ts";
@@ -117,7 +118,8 @@ const faultCases = faultKinds.flatMap((fault) =>
 
 test.for(faultCases)(
   "no copy is lost to the fault $fault after $calls calls of dispatch",
-  async ({ fault, calls }) => {
+  async ({ fault, calls }, { skip }) => {
+    keepInCiIf(calls === 1 || calls === 3 || calls >= 8, skip);
     const injector = createFaultInjector([...Array<undefined>(calls), fault]);
     const a = { virtualDestinations: [{ compositeQueue: "in", forwardTo: ["out", virtualTopic] }] };
     const net = await simulate(networkOf("a -> b", {}, { brokers: { a } }), {
