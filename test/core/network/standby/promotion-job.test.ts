@@ -124,26 +124,38 @@ describe("a promotion", () => {
   });
 
   it("delivers each message once and in order, wherever the function crashes", async () => {
-    for (let crashAt = 1, hasCrashed = true; hasCrashed; crashAt += 3) {
+    /** Returns the names of the function's calls. */
+    async function promote(crashAt: number): Promise<string[]> {
       const net = await loseRegion(standbyNetwork(), { startupMs: 10_000 });
       net.copy([
         ...net.messages(orders, ["a", "b"]),
         ...inGroup(net.messages(ledger, bodies("m", 4))),
       ]);
-      let calls = 0;
-      net.standby.invocation = (ports) =>
-        interceptCalls(calls < crashAt ? crashAtCall(ports, crashAt - calls) : ports, (_, call) => {
-          calls += 1;
+      const calls: string[] = [];
+      net.standby.invocation = (ports) => {
+        const left = crashAt - calls.length;
+        return interceptCalls(left > 0 ? crashAtCall(ports, left) : ports, (name, call) => {
+          calls.push(name);
           return call();
         });
+      };
 
       const job = await net.promote("us", "eu");
 
-      hasCrashed = calls >= crashAt;
       await net.run(3 * minuteMs);
       expect(net.recovered().sort(), `call ${crashAt}`).toEqual(["a", "b"]);
       expect(net.recovered(ledger), `call ${crashAt}`).toEqual(bodies("m", 4));
       expect(job.destinations, `call ${crashAt}`).toMatchObject([{ sent: 2 }, { sent: 4 }]);
+      return calls;
+    }
+
+    // A waiting job repeats one step every second, so the latest calls identify a place in the code.
+    const calls = await promote(0);
+    const places = new Set<string>();
+    for (let crashAt = 1; crashAt <= calls.length; crashAt += 3) {
+      const place = calls.slice(0, crashAt).slice(-12).join();
+      if (!places.has(place)) await promote(crashAt);
+      places.add(place);
     }
   });
 
