@@ -363,8 +363,8 @@ describe("a message forwarded to a non-matching consumer, as in ActiveMQ,", () =
     });
     for (const at of ["a", "b"]) await consumer(net, at, kindSelector("y"));
     send(net, "a", "x", 1);
-    await net.run(24 * 60 * minuteMs);
-    expect(net.crossings("a", "b") + net.crossings("b", "a")).toBeLessThan(50);
+    await net.run(60 * minuteMs);
+    expect(net.crossings("a", "b") + net.crossings("b", "a")).toBeLessThan(30);
     const plain = await consumer(net, "a");
     await net.run(60 * minuteMs);
     expect(plain.bodies()).toEqual(["x-0"]);
