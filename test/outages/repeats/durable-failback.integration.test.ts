@@ -2,8 +2,15 @@
 
 import { expect, test } from "vitest";
 import { dayMs, minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
-import { durable, getFeedArn, reversed, startDurableWorld } from "./durable-world.ts";
+import {
+  durable,
+  getFeedArn,
+  reversed,
+  startAtStandby,
+  startDurableWorld,
+} from "./durable-world.ts";
 import { pair, regions } from "./world.ts";
 
 type World = Awaited<ReturnType<typeof startDurableWorld>>;
@@ -14,7 +21,7 @@ const back = { ...reversed, ...durable };
 const purgeMs = minuteMs;
 
 /** Fails over, and ends the promotion. */
-async function startAtStandby(): Promise<World> {
+async function startAfterFailover(): Promise<World> {
   const world = await startDurableWorld();
   await world.failOver();
   await world.admin.endPromotion(pair);
@@ -100,10 +107,10 @@ test("a planned promotion moves the subscription of a busy broker", async () => 
 test.for([
   { what: "keeps failing", receiveCount: 0 },
   { what: "has failed for so long that it hides for 30 minutes", receiveCount: 900 },
-])("a busy feed stops a move while an older event $what", async ({ receiveCount }) => {
+])("a busy feed stops a move while an older event $what", async ({ receiveCount }, { skip }) => {
+  keepInCiIf(receiveCount > 0, skip);
   const world = await startAtStandby();
   const { aws, admin } = world;
-  await world.moveSubscriber();
   const stop = world.keepBusy("eu");
   aws.interfere(({ operation, input, region }) => {
     const isDelivery = /^Send/.test(operation) && input.QueueUrl.includes("audit");
@@ -134,7 +141,6 @@ test.for([
 
 test("a feed whose dispatch is throttled stops a move, although no event is visible", async () => {
   const world = await startAtStandby();
-  await world.moveSubscriber();
   const stop = world.keepBusy("eu");
   await sleep(minuteMs);
   await stop();
@@ -169,7 +175,6 @@ test("a move refills a purged target, and skips only newer events", async () => 
 
 test("a subscriber that starts before the move repeats only what both sides had by then", async () => {
   const world = await startAtStandby();
-  await world.moveSubscriber();
   await world.publish("eu", "only at eu");
   await world.moveSubscriber("us");
   await sleep(minuteMs);
@@ -230,7 +235,8 @@ test("an outage during the merge stops the end, and its repeat finishes the merg
 
 test.for(["is interrupted", "still runs"])(
   "a promotion reopens the side of a merge that %s",
-  async (how) => {
+  async (how, { skip }) => {
+    keepInCiIf(how === "still runs", skip);
     const world = await startDurableWorld();
     const { aws, admin } = world;
     await world.failOver();
@@ -257,8 +263,9 @@ test.for(["is interrupted", "still runs"])(
 
 test.for(["us", "eu"] as const)(
   "a move that stops halfway loses nothing when %s then fails",
-  async (lost) => {
-    const world = await startAtStandby();
+  async (lost, { skip }) => {
+    keepInCiIf(lost === "eu", skip);
+    const world = await startAfterFailover();
     const { aws, admin } = world;
     const promotion = lost === "us" ? pair : reversed;
     await world.moveSubscriber();
@@ -284,7 +291,6 @@ test.for(["us", "eu"] as const)(
 
 test("a move in the other direction returns what an interrupted one has taken", async () => {
   const world = await startAtStandby();
-  await world.moveSubscriber();
   await world.publish("eu", "waiting", 25);
   const stopping = new AbortController();
   const request = { ...back, signal: stopping.signal, onProgress: () => stopping.abort() };
@@ -297,7 +303,7 @@ test("a move in the other direction returns what an interrupted one has taken", 
 });
 
 test("a subscriber reopens a detached side at a promoted broker", async () => {
-  const world = await startAtStandby();
+  const world = await startAfterFailover();
   await world.moveSubscriber();
   await world.publish("eu", "waiting");
   const stopping = new AbortController();

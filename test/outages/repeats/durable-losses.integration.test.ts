@@ -3,8 +3,16 @@
 import { expect, test } from "vitest";
 import { getAddresses } from "../../combinations/network.ts";
 import { minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
-import { durable, getFeedArn, reversed, startDurableWorld, triangle } from "./durable-world.ts";
+import {
+  durable,
+  getFeedArn,
+  reversed,
+  startAtStandby,
+  startDurableWorld,
+  triangle,
+} from "./durable-world.ts";
 import { pair, regions } from "./world.ts";
 
 type World = Awaited<ReturnType<typeof startDurableWorld>>;
@@ -12,16 +20,6 @@ type World = Awaited<ReturnType<typeof startDurableWorld>>;
 const once = { lost: [], repeated: [] };
 const back = { ...reversed, ...durable };
 const [us, eu] = [getAddresses("us"), getAddresses("eu")];
-
-/** Fails over, ends the promotion, and stops the subscriber. */
-async function startAtStandby(): Promise<World> {
-  const world = await startDurableWorld();
-  await world.failOver();
-  await world.admin.endPromotion(pair);
-  await world.moveSubscriber();
-  await sleep(2 * minuteMs);
-  return world;
-}
 
 function failSendsToEu({ aws }: World): void {
   aws.interfere(({ operation, input, region }) => {
@@ -317,7 +315,8 @@ test("a promotion recovers what a side held before it was reopened", async () =>
 
 test.for([60_000, 0])(
   "a move with settleMs %i loses nothing to a purge of its target that lasts a minute",
-  async (settleMs) => {
+  async (settleMs, { skip }) => {
+    keepInCiIf(settleMs === 0, skip);
     const world = await startAtStandby();
     await world.moveSubscriber("us");
     await world.moveSubscriber();

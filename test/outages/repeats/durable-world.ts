@@ -115,6 +115,15 @@ export async function startDurableWorld(definition = network()) {
   };
 }
 
+/** Starts with the subscription at `eu`, and no subscriber. A move costs less than a failover. */
+export async function startAtStandby(): ReturnType<typeof startDurableWorld> {
+  const world = await startDurableWorld();
+  await world.moveSubscriber();
+  await world.admin.moveDurable({ ...pair, ...durable });
+  await sleep(2 * minuteMs);
+  return world;
+}
+
 export function getFeedArn(broker: Broker): string {
   const addresses = getAddresses(broker);
   return addresses.queueArn(addresses.feedQueue());

@@ -3,8 +3,9 @@
 import { expect, test } from "vitest";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { dayMs, minuteMs } from "../../support/durations.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
-import { durable, reversed, startDurableWorld, triangle } from "./durable-world.ts";
+import { durable, reversed, startAtStandby, startDurableWorld, triangle } from "./durable-world.ts";
 import { createBodies, pair, regions, startWorld } from "./world.ts";
 
 type World = Awaited<ReturnType<typeof startDurableWorld>>;
@@ -14,11 +15,7 @@ const back = { ...reversed, ...durable };
 
 /** The subscription is at `eu`, with events of both brokers that nobody has handled. */
 async function startWithBacklog(): Promise<World> {
-  const world = await startDurableWorld();
-  await world.failOver();
-  await world.admin.endPromotion(pair);
-  await world.moveSubscriber();
-  await sleep(2 * minuteMs);
+  const world = await startAtStandby();
   await world.publish("eu", "backlog of eu");
   await world.publish("us", "backlog of us");
   return world;
@@ -113,7 +110,8 @@ test("the events that a planned promotion moves survive the loss of their new br
 
 test.for(["fails", "hangs"] as const)(
   "a move finishes with a warning if its copies' queue %s",
-  async (fault) => {
+  async (fault, { skip }) => {
+    keepInCiIf(fault === "hangs", skip);
     const world = await startWithBacklog();
     const denial = Object.assign(new Error("denied"), { name: "AccessDenied" });
     world.aws.interfere(({ operation, input }) => {
