@@ -428,3 +428,15 @@ test.for(cases)("%s breaks the rules %j", ([, rules, change]) => {
   change(history);
   expect(checkHistory(history).map(({ rule }) => rule)).toEqual(rules);
 });
+
+test.for([
+  ["a new FIFO message may wait two minutes longer", { groupId: "a", sentAt: 200 }, 699, false],
+  ["a new FIFO message may wait no longer", { groupId: "a", sentAt: 200 }, 701, true],
+  ["an earlier FIFO message gets no more time", { groupId: "a" }, 581, true],
+  ["a new standard message gets no more time", { sentAt: 200 }, 581, true],
+] as const)("%s", ([, details, ranAt, isBroken]) => {
+  const history = createFailover();
+  Object.assign(history.faults[0] ?? {}, { to: 900 });
+  add(history, [["eu", ranAt, "promoted"]], details);
+  expect(checkHistory(history).some(({ rule }) => rule === "time bound")).toBe(isBroken);
+});
