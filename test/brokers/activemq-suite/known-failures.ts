@@ -99,6 +99,13 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     documentedAs: "Can deliver them in another order",
+    // The third message can reach the queue while a closing consumer still holds the second. SQS
+    // then returns the third first.
+    symptom: /but was:<ActiveMQTextMessage.*JmsQueueBrowserTest.java:111\b/,
+    varies: ["JmsQueueBrowserTest#testReceiveBrowseReceive"],
+  },
+  {
+    documentedAs: "Can deliver them in another order",
     // A message that arrives after the one that closes its group opens the group again.
     symptom: /not all message groups closed for consumer/,
     varies: ["usecases.MessageGroupCloseTest#testNewConsumer"],
