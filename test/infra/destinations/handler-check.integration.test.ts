@@ -253,3 +253,36 @@ describe("the CDK's own event source", () => {
     expect(readResponseTypes(stack)).toEqual([types]);
   });
 });
+
+describe("a function's version of Node.js", () => {
+  function connectFunction(
+    method: "addConsumer" | "addProducer",
+    runtime: Runtime,
+    script: string,
+  ) {
+    const stack = new Stack(new App(), "App", { env });
+    const fn = new LambdaFunction(stack, "Bill", { runtime, ...toCode({ "index.js": script }) });
+    const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
+    broker.queue("jobs")[method](fn.addAlias("live"));
+  }
+
+  const refusal = /^App\/Bill has the runtime nodejs20\.x.*needs Node\.js 22.*Set runtime/;
+
+  test("is refused below 22 in a SpanMqFunction", () => {
+    const props = { runtime: Runtime.NODEJS_20_X, ...toCode({ "index.js": plain }) };
+    expect(() => synthesise(props)).toThrow(refusal);
+  });
+
+  test.for([
+    ["addConsumer", "createHandler"],
+    ["addProducer", "send"],
+  ] as const)("is refused below 22 by %s, if the bundle calls %s", ([method, name]) => {
+    const script = bundleCall(name);
+    expect(() => connectFunction(method, Runtime.NODEJS_20_X, script)).toThrow(refusal);
+    expect(() => connectFunction(method, Runtime.NODEJS_22_X, script)).not.toThrow();
+  });
+
+  test("can be older without the library", () => {
+    expect(() => connectFunction("addConsumer", Runtime.NODEJS_20_X, plain)).not.toThrow();
+  });
+});
