@@ -72,27 +72,29 @@ jobs:
         part:
           - tests-core
           - tests-combinations
+          - figures
+          - outages
+          - unattended
+          - seeds
+          - tests-upgrades
+          - tests-deployments
+          - tests-package
+          - earlier-releases
           - tests-clients
           - tests-local-1
           - tests-local-2
           - tests-brokers-1
           - tests-brokers-2
-          - tests-deployments
-          - tests-upgrades
-          - tests-package
           - tests-runtime
-          - figures
           - faults
           - order
           - regions
           - chaos
           - simulation
-          - outages
           - bank
           - programs
           - workers
           - activemq-suite
-          - unattended
           - drill
           - answers
           - pollers

@@ -4,10 +4,18 @@ import { packageFile } from "../../infra/package-files.ts";
 
 const script = readFileSync(packageFile(".ci/release"), "utf8");
 
+function listParts(kind: "gate" | "other"): string[] {
+  return new RegExp(`${kind}_parts=\\(([^)]+)\\)`).exec(script)?.[1]?.match(/\S+/g) ?? [];
+}
+
 test("a part of test:release runs each folder that has release tests", () => {
-  const files = globSync("**/*.{release,extended}.test.ts", { cwd: packageFile("test") });
+  const files = globSync("**/*.test.ts", { cwd: packageFile("test") }).filter(
+    (file) =>
+      file.endsWith(".release.test.ts") ||
+      /from ".*\/release-only\.ts"/.test(readFileSync(packageFile(`test/${file}`), "utf8")),
+  );
   const folders = new Set(files.map((file) => file.split(/[\\/]/)[0]));
-  const named = [...script.matchAll(/run_tests test\/\{?([\w,]+)/g)].flatMap(([, list = ""]) =>
+  const named = [...script.matchAll(/ test\/\{?([\w,]+)/g)].flatMap(([, list = ""]) =>
     list.split(","),
   );
   expect(folders).toEqual(new Set(named));
@@ -22,7 +30,15 @@ test("the workflow runs every stage of .ci/run", () => {
 test("the weekly workflow runs every part", () => {
   const workflow = readFileSync(packageFile(".github/workflows/ci.yml"), "utf8");
   const listed = /part:\n((?: +- [\w-]+\n)+)/.exec(workflow)?.[1]?.match(/\w[\w-]*/g);
-  expect(listed).toEqual(/all_parts=\(([^)]+)\)/.exec(script)?.[1]?.trim().split(/\s+/));
+  expect(listed).toEqual([...listParts("gate"), ...listParts("other")]);
+});
+
+test("ci.md lists the gate's parts with their times, and then the others", () => {
+  const page = readFileSync(packageFile("docs/design/ci.md"), "utf8");
+  const timed = page.match(/(?<=^\| `)[\w-]+(?=` \| \d+ min)/gm);
+  expect(timed).toEqual(listParts("gate"));
+  for (const part of listParts("other"))
+    expect(page).toContain(`| \`${part.replace("-2", "-1")}\``);
 });
 
 test("each random part has one valid line of seeds", () => {

@@ -1,10 +1,8 @@
 import { test } from "vitest";
-import { seed } from "../../support/seed.ts";
+import { listSeeds } from "../../support/seed.ts";
 import { checkAnswers } from "./rules.ts";
 import { generateScenario } from "./scenario.ts";
 
-const seeds = Array.from({ length: Number(process.env.SPANMQ_RUNS || 60) }, (_, at) => seed + at);
-
-test.for(seeds)("the answers are true for seed %d", async (each) => {
-  await checkAnswers(generateScenario(each));
+test.for(listSeeds(60))("the answers are true for seed %d", async (seed) => {
+  await checkAnswers(generateScenario(seed));
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seed } from "../../../support/seed.ts";
+import { listSeeds, seed } from "../../../support/seed.ts";
 import { checkHistory } from "./check.ts";
 import { generatePlan } from "./generate.ts";
 import { describeTimeline, type History } from "./history.ts";
@@ -27,17 +27,17 @@ export function testStories(
 }
 
 /**
- * Declares one worker's half of `SPANMQ_RUNS` random plans. Their seeds count from
- * `SPANMQ_SEED`. `SPANMQ_PLAN` replaces them with one plan, as a failure prints it.
+ * Declares one worker's half of the random plans. `SPANMQ_PLAN` replaces them with one plan, as a
+ * failure prints it.
  */
 export function testRandomPlans(half: 0 | 1): void {
-  const { SPANMQ_PLAN, SPANMQ_RUNS } = process.env;
-  const runs = SPANMQ_PLAN ? 1 : Number(SPANMQ_RUNS || 100);
-  for (let index = 0; index < Math.max(runs, 2); index += 1) {
-    if (index % 2 !== half) continue;
-    test.runIf(index < runs)(`random plan ${index + 1} keeps every rule`, options, async () => {
+  const { SPANMQ_PLAN } = process.env;
+  const seeds = SPANMQ_PLAN ? [seed] : listSeeds(100);
+  for (let index = half; index < Math.max(seeds.length, 2); index += 2) {
+    const title = `random plan ${index + 1} keeps every rule`;
+    test.runIf(index < seeds.length)(title, options, async () => {
       if (SPANMQ_PLAN) expectNoViolation(await runPlan(JSON.parse(SPANMQ_PLAN)));
-      else await runAndShrink(generatePlan(seed + index));
+      else await runAndShrink(generatePlan(seeds[index] ?? seed));
     });
   }
 }
