@@ -13,13 +13,14 @@ import { type Client, connect } from "../../client/index.ts";
 import type { NetworkInput } from "../../core/config/define-network.ts";
 import { receiveBodies } from "../../local/demo/plain-sdk.ts";
 import { type LocalNetwork, startNetwork } from "../../local/network.ts";
-import { longWait } from "../support/eventually.ts";
+import { eventually, longWait, pace } from "../support/eventually.ts";
 import { createSession, getRole } from "../support/iam/recorder.ts";
 import { operatorsRoleArn } from "../support/iam/roles.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
-vi.stubEnv("POWERTOOLS_LOG_LEVEL", "SILENT");
-vi.stubEnv("POWERTOOLS_METRICS_DISABLED", "true");
+const quiet = { POWERTOOLS_LOG_LEVEL: "SILENT", POWERTOOLS_METRICS_DISABLED: "true" };
+for (const [name, value] of Object.entries(quiet)) vi.stubEnv(name, value);
 
 const regions = { us: "us-east-1", eu: "eu-west-1" };
 const configuration: NetworkInput = {
@@ -145,7 +146,7 @@ describe.concurrent("an operator", () => {
     }
     const readCounts = async () => (await admin.status({ broker: "eu" })).deadLetters;
     await expect
-      .poll(readCounts, longWait)
+      .poll(pace(readCounts), longWait)
       .toMatchObject([{ queue: "queue://ActiveMQ.DLQ", messages: 2 }]);
     const shown = await run("dlq show ActiveMQ.DLQ", { SPANMQ_BROKER: "us" });
     expect(shown.stdout).toMatch(/redelivery-limit.*bad order.*\| \\u001bpoison/s);
@@ -167,12 +168,12 @@ describe.concurrent("an operator", () => {
     await eu.consume("endless", handler);
     const readProblems = async () =>
       (await admin.status({ broker: "eu" })).problems.filter(({ kind }) => kind === "handler");
-    await expect.poll(readProblems, longWait).toMatchObject([{ severity: "error" }]);
+    await expect.poll(pace(readProblems), longWait).toMatchObject([{ severity: "error" }]);
     const consumers = (await run("consumers endless")).stdout;
     expect(consumers).toContain(` ${hostname()} `);
     expect(consumers).toMatch(/no stock.*"redeliveryPolicy"/s);
     await admin.purge({ broker: "eu", destination: "endless" });
-    await expect.poll(readProblems, longWait).toEqual([]);
+    await expect.poll(pace(readProblems), longWait).toEqual([]);
   });
 
   test("browses and tails a queue, and purges it only after confirming", async ({ expect }) => {
@@ -180,7 +181,10 @@ describe.concurrent("an operator", () => {
     for (const size of [1n, 9n])
       await admin.send({ ...queue, body: Uint8Array.of(255), options: { properties: { size } } });
     await expect
-      .poll(() => admin.browse({ ...queue, selector: "size > 5" }), longWait)
+      .poll(
+        pace(() => admin.browse({ ...queue, selector: "size > 5" })),
+        longWait,
+      )
       .toMatchObject([{ base64: "/w==", properties: { size: "9" } }]);
     const stopping = new AbortController();
     await admin.tail({ ...queue, signal: stopping.signal, onMessage: () => stopping.abort() });
@@ -198,13 +202,19 @@ describe.concurrent("an operator", () => {
     const queue = { broker: "us", destination: "tpyo" };
     await admin.send({ ...queue, body: "m" });
     await expect
-      .poll(() => admin.deleteDestination({ ...queue, dryRun: true }), longWait)
+      .poll(
+        pace(() => admin.deleteDestination({ ...queue, dryRun: true })),
+        longWait,
+      )
       .toMatchObject({ messages: 1 });
     await expect(admin.deleteDestination(queue)).rejects.toMatchObject({ code: "DELETE_REFUSED" });
     const elsewhere = await run("delete tpyo --yes --network net --broker eu --region eu-west-1");
     expect([elsewhere.code, elsewhere.stderr]).toEqual([1, expect.stringContaining("eu has no")]);
     await expect
-      .poll(async () => (await run("delete tpyo --yes")).stdout, longWait)
+      .poll(
+        pace(async () => (await run("delete tpyo --yes")).stdout),
+        longWait,
+      )
       .toBe("Deleting queue://tpyo at us, with 1 message.\n");
     expect((await admin.listDestinations({ filter: "tpyo" })).items).toMatchObject([
       { isDeleting: true },
@@ -225,7 +235,10 @@ describe.concurrent("an operator", () => {
       onMessage: () => stopping.abort(),
     });
     await expect
-      .poll(() => admin.listDurables(), longWait)
+      .poll(
+        pace(() => admin.listDurables()),
+        longWait,
+      )
       .toMatchObject({
         items: [{ state: "offline", depth: { waiting: 1 } }],
       });
@@ -293,9 +306,9 @@ test("resumes an interrupted redrive of messages that had no destination", async
       new SendMessageCommand({ QueueUrl: getUrl("spanmq-net-us-sys-ingress"), MessageBody }),
     );
   const request = { broker: "us", queue: "system" };
-  await expect
-    .poll(() => admin.listDeadLetters({ ...request, reason: "undecodable", limit: 25 }), longWait)
-    .toHaveLength(25);
+  await eventually(() =>
+    admin.listDeadLetters({ ...request, reason: "undecodable", limit: 25 }),
+  ).toHaveLength(25);
   expect((await admin.redrive(request)).failed).toHaveLength(25);
   const stopping = new AbortController();
   const first = await admin.redrive({
@@ -320,9 +333,9 @@ test("tells what happened to a large message, and saves its dead letter", async 
   const body = "scan ".repeat(400_000);
   const id = await us.send("scans", body);
   const countLetters = async () => (await admin.status({ broker: "us" })).deadLetters;
-  await expect
-    .poll(countLetters, longWait)
-    .toContainEqual(expect.objectContaining({ queue: "queue://ActiveMQ.DLQ", messages: 1 }));
+  await eventually(countLetters).toContainEqual(
+    expect.objectContaining({ queue: "queue://ActiveMQ.DLQ", messages: 1 }),
+  );
   const why = await run(`why scans --id ${id}`);
   expect(why).toMatchObject({ code: 0, stderr: "" });
   expect(why.stdout).toMatch(
@@ -354,8 +367,9 @@ test("moves a durable subscription with the command that its subscriber is given
   connections.push(eu);
   await eu.subscribeDurable("news", "moved", ({ text }) => void texts.push(text));
   const command = findCommand(problems.join("\n"), "durable move");
-  expect((await run(`${command} --settle 1ms --yes`)).stdout).toContain("Moved 1 messages");
-  await expect.poll(() => texts, longWait).toEqual(["left behind"]);
+  const { stdout } = await run(`${command} --settle 1ms --yes`, {}, runCli);
+  expect(stdout).toContain("Moved 1 messages");
+  await eventually(() => texts).toEqual(["left behind"]);
 });
 
 test("pages and filters destinations", async () => {
@@ -380,14 +394,12 @@ test("reports the other brokers while one does not respond", async () => {
     timeoutMs: 2_000,
     brokers: [silent, { broker: "eu", region: regions.eu }],
   });
-  await expect
-    .poll(() => partial.status(), longWait)
-    .toMatchObject({
-      healthy: false,
-      brokers: [{ broker: "eu" }],
-      unreachable: [{ broker: "us", error: "broker us did not respond within 2 s" }],
-      links: [{ link: "us:us-eu", state: "unknown" }],
-    });
+  await eventually(() => partial.status()).toMatchObject({
+    healthy: false,
+    brokers: [{ broker: "eu" }],
+    unreachable: [{ broker: "us", error: "broker us did not respond within 2 s" }],
+    links: [{ link: "us:us-eu", state: "unknown" }],
+  });
 });
 
 function getOptions(broker: keyof typeof regions) {
@@ -403,11 +415,9 @@ function getUrl(name: string): string {
   return `${network.endpoints.sqs}/000000000000/${name}`;
 }
 
-function run(command: string, variables = {}) {
-  return runCli(splitWords(command), {
-    cwd,
-    env: { ...(getOptions("us").env as Record<string, string>), ...variables },
-  });
+function run(command: string, variables = {}, runner = runInProcess) {
+  const env = { ...quiet, ...(getOptions("us").env as Record<string, string>), ...variables };
+  return runner(splitWords(command), { cwd, env });
 }
 
 function splitWords(command: string): string[] {

@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { createAppProject } from "../local/app/project.ts";
-import { longWait } from "../support/eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { type RunningCli, runCli, startCli } from "./run-cli.ts";
 
 const consumers = ["plain", "guarded"].map((destination) => ({
@@ -94,7 +94,7 @@ test("prints a delivery and its output, and sends it again from the console", as
   );
   const { items } = await callConsole("listActivity", { filter: "parcel" });
   await callConsole("resendActivity", { sequence: items[0]?.sequence });
-  await expect.poll(async () => new Set(await listIds("plain", "ok")).size, longWait).toBe(2);
+  await eventually(async () => new Set(await listIds("plain", "ok")).size).toBe(2);
 });
 
 test("with a seed, repeats messages, which once then skips", async () => {
@@ -102,9 +102,9 @@ test("with a seed, repeats messages, which once then skips", async () => {
   for (const queue of ["plain", "guarded"])
     await runCli(["send", queue, "x", "--count", "50"], { cwd, env });
   const countRepeats = (ids: string[]) => ids.length - new Set(ids).size;
-  await expect.poll(() => listIds("plain", "ok").then(countRepeats), longWait).toBeGreaterThan(0);
-  await expect.poll(() => listIds("guarded", "skipped"), longWait).not.toEqual([]);
-  await expect.poll(() => listIds("guarded", "ok"), longWait).toHaveLength(50);
+  await eventually(() => listIds("plain", "ok").then(countRepeats)).toBeGreaterThan(0);
+  await eventually(() => listIds("guarded", "skipped")).not.toEqual([]);
+  await eventually(() => listIds("guarded", "ok")).toHaveLength(50);
   expect(countRepeats(await listIds("guarded", "ok"))).toBe(0);
 });
 

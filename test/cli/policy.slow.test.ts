@@ -122,7 +122,7 @@ test.for([
   "--split gives a sidecar of %s its grants in %i policies that fit",
   async ([names, count]) => {
     const flags = `-c sidecars.jsonc --consume ${names}`;
-    const [whole, split] = [await runPolicy(flags), await runPolicy(`${flags} --split`)];
+    const [whole, split] = await Promise.all([runPolicy(flags), runPolicy(`${flags} --split`)]);
     expect(split).toMatchObject({ code: 0, stderr: "" });
     const policies: { Statement: never[] }[] = JSON.parse(split.stdout);
     expect(policies).toHaveLength(count);

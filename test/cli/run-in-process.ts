@@ -1,3 +1,4 @@
+import pLimit from "p-limit";
 import { vi } from "vitest";
 import { runCli } from "../../cli/program.ts";
 import {
@@ -7,27 +8,34 @@ import {
   type RunningCli,
 } from "./run-cli.ts";
 
-/**
- * Runs a command that ends by itself, and saves the second that a new process takes to start.
- * Commands share this process's directory, variables and streams, so run one at a time.
- */
-export async function runInProcess(
+/** Commands share this process's directory, variables and streams. */
+const inTurn = pLimit(1);
+
+/** Runs a command that ends by itself, and saves the second that a new process takes to start. */
+export function runInProcess(
   args: readonly string[],
   { cwd = createDirectory(), env }: Pick<CliOptions, "cwd" | "env"> = {},
 ): RunningCli["result"] {
-  const output = { stdout: "", stderr: "" };
-  using cleanups = new DisposableStack();
-  for (const name of ["stdout", "stderr"] as const) {
-    cleanups.use(vi.spyOn(process[name], "on").mockReturnThis());
-    cleanups.use(vi.spyOn(process[name], "write")).mockImplementation((text) => {
-      output[name] += text;
-      return true;
-    });
-  }
-  cleanups.adopt(process.cwd(), process.chdir);
-  process.chdir(cwd);
-  cleanups.adopt(process.env, (original) => Object.assign(process, { env: original }));
-  process.env = { ...isolateEnvironment(cwd), ...env };
-  const code = await runCli(args);
-  return { ...output, code };
+  return inTurn(async () => {
+    const output = { stdout: "", stderr: "" };
+    using cleanups = new DisposableStack();
+    for (const name of ["stdout", "stderr"] as const) {
+      cleanups.use(vi.spyOn(process[name], "on").mockReturnThis());
+      cleanups.use(vi.spyOn(process[name], "write")).mockImplementation((text, done: unknown) => {
+        output[name] += String(text);
+        if (typeof done === "function") done();
+        return true;
+      });
+    }
+    for (const signal of ["SIGINT", "SIGTERM"] as const)
+      cleanups.adopt(process.listenerCount(signal), (count) => {
+        for (const added of process.listeners(signal).slice(count)) process.off(signal, added);
+      });
+    cleanups.adopt(process.cwd(), process.chdir);
+    process.chdir(cwd);
+    cleanups.adopt(process.env, (original) => void Object.assign(process, { env: original }));
+    process.env = { ...isolateEnvironment(cwd), ...env };
+    const code = await runCli(args);
+    return { ...output, code };
+  });
 }

@@ -13,6 +13,7 @@ import {
   UnrecoverableError,
 } from "../../client/index.ts";
 import { startNetwork } from "../../local/index.ts";
+import { pace } from "../support/eventually.ts";
 
 const region = "us-east-1";
 const redeliveryPolicy = { maximumRedeliveries: 1, initialRedeliveryDelay: 0 };
@@ -65,7 +66,7 @@ afterAll(async () => {
 });
 
 function waitFor<T>(check: () => T | Promise<T>) {
-  return vi.waitUntil(check, { timeout: 60_000, interval: 100 });
+  return vi.waitUntil(pace(check), { timeout: 60_000, interval: 100 });
 }
 
 function findDeadLetter(destination: string): SpanMqMessage | undefined {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { GetQueueAttributesCommand } from "@aws-sdk/client-sqs";
 import { afterAll, expect, type TestContext, test } from "vitest";
 import { connect, type FailoverError } from "../../../client/index.ts";
-import { longWait } from "../../support/eventually.ts";
+import { longWait, pace } from "../../support/eventually.ts";
 import { waitForIdleNetwork } from "../../support/idle-network.ts";
 import { runsReleaseTests } from "../../support/release-only.ts";
 import { numbered } from "../fake-broker.ts";
@@ -201,5 +201,5 @@ async function startBusyWorker(context: TestContext, queue: string) {
 
 /** Concurrent tests must poll with their own `expect`. */
 function eventually<T>(context: TestContext, read: () => T) {
-  return context.expect.poll(read, longWait);
+  return context.expect.poll(pace(read), longWait);
 }
