@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { runCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 test("bridge status exits with 1 and names a construct's fault, but a command succeeds", async () => {
   const faults = [{ what: "cannot check a queue", resource: "orders", error: "AccessDenied" }];
@@ -16,7 +16,7 @@ test("bridge status exits with 1 and names a construct's fault, but a command su
     AWS_SECRET_ACCESS_KEY: "test",
   };
   const run = (action: string) =>
-    runCli(["bridge", action, "--function", "f", "--region", "us-east-1"], { env });
+    runInProcess(["bridge", action, "--function", "f", "--region", "us-east-1"], { env });
   expect(await run("status")).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("cannot check a queue (orders): AccessDenied"),

@@ -4,6 +4,7 @@ import { beforeAll, expect, test } from "vitest";
 import { createAppProject } from "../local/app/project.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RunningCli, runCli, startCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const consumers = ["plain", "guarded"].map((destination) => ({
   destination,
@@ -80,14 +81,16 @@ test("prints its port, and suggests options that reach the network", async () =>
   const { port } = new URL(String(env.AWS_ENDPOINT_URL_SQS));
   const { networkArgs } = await callConsole("settings", {});
   expect(await dev.waitFor("stderr", "Ctrl-C")).toContain(`Give other commands --port ${port} `);
-  expect(await runCli(["destinations", ...networkArgs], { cwd: dirname(cwd) })).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining("guarded"),
-  });
+  expect(await runInProcess(["destinations", ...networkArgs], { cwd: dirname(cwd) })).toMatchObject(
+    {
+      code: 0,
+      stdout: expect.stringContaining("guarded"),
+    },
+  );
 });
 
 test("prints a delivery and its output, and sends it again from the console", async () => {
-  await runCli(["send", "plain", "parcel"], { cwd, env });
+  await runInProcess(["send", "plain", "parcel"], { cwd, env });
   await dev.waitFor("stdout", "App/plain | parcel");
   expect(await dev.waitFor("stdout", "queue://plain")).toMatch(
     /App\/plain +queue:\/\/plain +ok +\d+ ms +id /,
@@ -100,7 +103,7 @@ test("prints a delivery and its output, and sends it again from the console", as
 test("with a seed, repeats messages, which once then skips", async () => {
   await dev.waitFor("stderr", "with seed 7");
   for (const queue of ["plain", "guarded"])
-    await runCli(["send", queue, "x", "--count", "50"], { cwd, env });
+    await runInProcess(["send", queue, "x", "--count", "50"], { cwd, env });
   const countRepeats = (ids: string[]) => ids.length - new Set(ids).size;
   await eventually(() => listIds("plain", "ok").then(countRepeats)).toBeGreaterThan(0);
   await eventually(() => listIds("guarded", "skipped")).not.toEqual([]);
@@ -121,7 +124,7 @@ test("advises a restart after an edit to the CDK app", async () => {
 
 test("reads drill commands, and exits at Ctrl-C", async () => {
   await dev.waitFor("stderr", "Failed s3 in us.");
-  await runCli(["send", "plain", "loop"], { cwd, env });
+  await runInProcess(["send", "plain", "loop"], { cwd, env });
   await dev.waitFor("stdout", "App/plain | loop");
   dev.child.kill("SIGINT");
   expect(await dev.result).toMatchObject({

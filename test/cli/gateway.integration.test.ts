@@ -4,6 +4,7 @@ import { createReloader } from "../../cli/servers/gateway.ts";
 import { loadTls, loadUsers } from "../../cli/servers/gateway-files.ts";
 import { describeWithCause } from "../../core/error-text.ts";
 import { createDirectory, runCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const login = { username: "orders", password: " s3crét " };
 const json = JSON.stringify(login);
@@ -30,7 +31,7 @@ test('warns of a "peer" that is not a boolean, and reads it as no peer', async (
 
 test("prints the users file's warnings before it looks for the broker", async () => {
   const file = writeFile(JSON.stringify({ ...login, peer: "true" }));
-  const { stderr } = await runCli(["gateway", "--users-file", file], { cwd: createDirectory() });
+  const { stderr } = await runInProcess(["gateway", "--users-file", file]);
   expect(stderr).toMatch(/warning: .*"peer" of login 1 is ignored/);
 });
 

@@ -2,6 +2,7 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { createDirectory, type RunningCli, runCli, startCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const queues = ["uploads", "jobs.fifo"].map((name) => ({ name, entry: true }));
 const cwd = createDirectory({
@@ -35,7 +36,7 @@ test("passes events from an entry queue to a handler with its own batch and vari
 
 test("delivers a repeated FIFO sample to a handler that has the default settings", async () => {
   const args = ["send", "jobs.fifo", "job", "--entry", "--group-id", "g", "--count", "2", "--json"];
-  const { stdout } = await runCli(args, { cwd, env });
+  const { stdout } = await runInProcess(args, { cwd, env });
   expect(new Set(stdout.trim().split("\n")).size).toBe(2);
   expect(await local.waitFor("stderr", "of job")).toContain("handled 1 of job with none and none");
 });
@@ -48,7 +49,7 @@ test.for([
   ["local --batch-size 5", "after the --handler"],
   ["local --handler a=print.mjs --env LABEL", "NAME=VALUE"],
 ] as const)("refuses %s", async ([command, reason]) => {
-  const { code, stderr } = await runCli(command.split(" "), { cwd, env });
+  const { code, stderr } = await runInProcess(command.split(" "), { cwd, env });
   expect(stderr).toContain(reason);
   expect(code).not.toBe(0);
 });

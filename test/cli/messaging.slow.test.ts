@@ -14,6 +14,7 @@ import {
   endpointsForPort,
 } from "../../local/http/endpoints.ts";
 import { createDirectory, type RunningCli, runCli, startCli } from "./run-cli.ts";
+import { runInProcess } from "./run-in-process.ts";
 
 const sourceQueue = "arn:aws:sqs:us-east-1:123456789012:legacy";
 const sourceTopic = "arn:aws:sns:us-east-1:123456789012:legacy";
@@ -80,7 +81,9 @@ describe("local", () => {
     );
     const env = parseEnv(readFileSync(join(cwd, ".env.spanmq"), "utf8")) as Record<string, string>;
     expect(env).toEqual({ ...summary.environment, AWS_DEFAULT_REGION: "us-east-1" });
-    expect(await runCli(["send", "order-events_v2", "hello"], { env })).toMatchObject({ code: 0 });
+    expect(await runInProcess(["send", "order-events_v2", "hello"], { env })).toMatchObject({
+      code: 0,
+    });
     expect(
       await receiveBodies(
         openClients("us-east-1").sqs,
@@ -125,17 +128,17 @@ describe("local", () => {
   });
 
   test("reports an unknown broker without advising a deployment", async () => {
-    const { stderr } = await start("send a b -b nope --network shop --region us-east-1").result;
+    const { stderr } = await run("send a b -b nope --network shop --region us-east-1");
     expect(stderr).toContain('"spanmq dev" or "spanmq local"');
     expect(stderr).not.toContain("cdk deploy");
   });
 
   test("reports an invalid selector as a usage error", async () => {
-    expect(await start("receive -b us a --selector a==").result).toMatchObject({ code: 2 });
+    expect(await run("receive -b us a --selector a==")).toMatchObject({ code: 2 });
   });
 
   test("rejects a connection in the wrong region", async () => {
-    expect(await start("send a b -b eu --region us-east-1").result).toMatchObject({
+    expect(await run("send a b -b eu --region us-east-1")).toMatchObject({
       code: 2,
       stderr: expect.stringContaining("eu-west-1"),
     });
@@ -163,7 +166,7 @@ describe("send and receive", () => {
   });
 
   test("receive says that its queue is paused", async () => {
-    await start("pause paused --reason upgrade").result;
+    await run("pause paused --reason upgrade");
     const { stderr } = await start("receive -b us paused --timeout 1s").result;
     expect(stderr).toMatch(/queue:\/\/paused has been paused at us .*upgrade.*spanmq resume/);
   });
@@ -186,10 +189,10 @@ describe("send and receive", () => {
     ["selected", "--selector JMSPriority=4"],
   ] as const)("receive %s %s --count leaves the other messages", async ([queue, options]) => {
     await fillQueue(queue, "abcdef");
-    const first = await start(`receive -b us ${queue} -n 2 --timeout 90s --raw ${options}`).result;
+    const first = await run(`receive -b us ${queue} -n 2 --timeout 90s --raw ${options}`);
     expect(first).toMatchObject({ code: 0, stdout: expect.stringMatching(/^..$/) });
     expect(first.stderr).toMatch(/warning: eu can forward its whole backlog/);
-    const rest = await start(`receive -b us ${queue} -n 4 --timeout 90s --raw`).result;
+    const rest = await run(`receive -b us ${queue} -n 4 --timeout 90s --raw`);
     expect([...first.stdout, ...rest.stdout].toSorted().join("")).toBe("abcdef");
   });
 
@@ -204,7 +207,7 @@ describe("send and receive", () => {
   });
 
   test("send --count prints the id of each message", async () => {
-    const { stdout } = await start("send -b us many x --count 12 --json").result;
+    const { stdout } = await run("send -b us many x --count 12 --json");
     expect(
       new Set(
         stdout
@@ -242,6 +245,10 @@ function start(line: string, input: string | Uint8Array = ""): RunningCli {
   });
 }
 
+function run(line: string): RunningCli["result"] {
+  return runInProcess([...line.trim().split(" "), "--port", String(port)], { cwd });
+}
+
 function openClients(region: string): Clients {
   const clients = clientsFor(endpointsForPort(port), region);
   onTestFinished(() => destroyClients(clients));
@@ -264,6 +271,6 @@ async function fillQueue(queue: string, bodies: Iterable<string>): Promise<void>
 
 test("send confirms on one line, although the name has a line break", async () => {
   const args = ["send", 'queue://a"b\nc', "x", "-b", "us", "--local", "--port", String(port)];
-  const { stdout } = await runCli(args, { cwd });
+  const { stdout } = await runInProcess(args, { cwd });
   expect(stdout).toMatch(/^Sent message \S+ to queue:\/\/a"b\\u000ac\n$/);
 });

@@ -21,8 +21,8 @@ export function runInProcess(
     using cleanups = new DisposableStack();
     for (const name of ["stdout", "stderr"] as const) {
       cleanups.use(vi.spyOn(process[name], "on").mockReturnThis());
-      cleanups.use(vi.spyOn(process[name], "write")).mockImplementation((text, done: unknown) => {
-        output[name] += String(text);
+      cleanups.use(vi.spyOn(process[name], "write")).mockImplementation((data, done: unknown) => {
+        output[name] += typeof data === "string" ? data : new TextDecoder().decode(data);
         if (typeof done === "function") done();
         return true;
       });
@@ -34,7 +34,7 @@ export function runInProcess(
     cleanups.adopt(process.cwd(), process.chdir);
     process.chdir(cwd);
     cleanups.adopt(process.env, (original) => void Object.assign(process, { env: original }));
-    process.env = { ...isolateEnvironment(cwd), ...env };
+    process.env = { ...isolateEnvironment(cwd), SPANMQ_DEFAULT_ROLE: "operator", ...env };
     const code = await runCli(args);
     return { ...output, code };
   });

@@ -1,7 +1,7 @@
 import { ListQueuesCommand, type SQSClient } from "@aws-sdk/client-sqs";
 import { expect, vi } from "vitest";
 import { countQueueMessages } from "../../aws/sqs/depths.ts";
-import { longWait } from "./eventually.ts";
+import { longWait, pace } from "./eventually.ts";
 
 /** An embedded network, or the clients of one that runs in another process. */
 interface Network {
@@ -21,10 +21,10 @@ const emptyPasses = 3;
  */
 export async function waitForIdleNetwork(network: Network, ...consumed: RegExp[]): Promise<void> {
   await vi.waitFor(
-    async () => {
+    pace(async () => {
       for (let pass = 0; pass < emptyPasses; pass++)
         expect(await listBusyQueues(network, [routingQueues, ...consumed])).toEqual([]);
-    },
+    }),
     { ...longWait, interval: 200 },
   );
 }

@@ -75,9 +75,11 @@ export function observeSdkCalls(defaultRole: DefaultRole, report: Report): void 
 /** The token is undefined for a test's own clients, which set up and inspect the network. */
 async function readSession({ config, middlewareStack }: SQSClient, defaultRole: DefaultRole) {
   const isProduct = middlewareStack.identify().some((name) => name.startsWith("explainErrors"));
+  // `runInProcess` sets this variable while its command runs.
+  const role = process.env.SPANMQ_DEFAULT_ROLE ?? defaultRole;
   try {
     const credentials = await config.credentials();
-    const { sessionToken = isProduct ? defaultRole : undefined } = credentials;
+    const { sessionToken = isProduct ? role : undefined } = credentials;
     return { region: await config.region(), token: sessionToken };
   } catch {
     // The call itself fails for the missing credentials or region.
