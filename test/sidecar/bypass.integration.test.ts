@@ -4,6 +4,7 @@ import { drainRows } from "../../core/broker/state/rows.ts";
 import { prepareNetwork } from "../combinations/enforced-account.ts";
 import { regions } from "../combinations/network.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Input } from "../support/virtual-aws/tables.ts";
 import { describeNetwork, startWorld } from "./world.ts";
@@ -67,7 +68,8 @@ async function start(network?: ReturnType<typeof prepareNetwork>) {
 
 test.for(["jobs", "jobs.fifo"])(
   "status and doctor fail if %s empties without receipts",
-  async (queue) => {
+  async (queue, { skip }) => {
+    keepInCiIf(queue === "jobs", skip);
     const world = await start();
     await world.send(30, queue);
     await world.bypass(30, queue);
@@ -137,13 +139,18 @@ const healthyEndings: Record<string, (world: World) => Promise<unknown>> = {
   },
 };
 
-test.for(Object.keys(healthyEndings))("is quiet when %s an old backlog", async (ending) => {
-  const world = await start();
-  await world.buildBacklog();
-  await world.expectQuiet(minuteMs);
-  await healthyEndings[ending]?.(world);
-  await world.expectQuiet();
-});
+test.for(Object.keys(healthyEndings))(
+  "is quiet when %s an old backlog",
+  async (ending, { skip }) => {
+    // The queue's recent depth explains these two endings, as it does a purge.
+    keepInCiIf(!/short task|planned/.test(ending), skip);
+    const world = await start();
+    await world.buildBacklog();
+    await world.expectQuiet(minuteMs);
+    await healthyEndings[ending]?.(world);
+    await world.expectQuiet();
+  },
+);
 
 test("is quiet while the broker renews a backlog", async () => {
   const world = await start();

@@ -1,14 +1,18 @@
 // Jobs that SQS hides for a long time: after a delay, or for a long visibility timeout.
 
 import { describe, expect, test } from "vitest";
+import { maxHiddenSeconds } from "../../core/config/sqs-endpoints.ts";
 import { regions } from "../combinations/network.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Input } from "../support/virtual-aws/tables.ts";
 import { listBodies, listCounts, startWorld } from "./world.ts";
 
 const pair = { from: "us", to: "eu" };
 const twelveHours = { VisibilityTimeout: 43_200 };
+/** Needs a whole renewal, and then a shorter one. */
+const leasedSeconds = maxHiddenSeconds + 300;
 
 describe("a delayed job", () => {
   test("shows in the queue's counts", async () => {
@@ -27,8 +31,8 @@ describe("a delayed job", () => {
       const { aws, admin, startSidecar } = await startWorld();
       const [us, eu] = [await startSidecar("us"), await startSidecar("eu")];
       if (way !== "directly") aws.failService(regions.eu, "sqs");
-      const dueAt = Date.now() + 15 * minuteMs;
-      await us.send("jobs", "later", { DelaySeconds: 900 });
+      const dueAt = Date.now() + 5 * minuteMs;
+      await us.send("jobs", "later", { DelaySeconds: 300 });
       aws.restore(regions.eu);
       await sleep(minuteMs);
       aws.fail(regions.us, "error");
@@ -58,16 +62,17 @@ describe("a visibility timeout of 12 hours", () => {
     const { startSidecar } = await startWorld();
     const [first, second] = [await startSidecar(), await startSidecar()];
     await first.send("jobs", "long");
-    await first.receive("jobs", { VisibilityTimeout: 2_400 });
-    await sleep(39.5 * minuteMs);
+    await first.receive("jobs", { VisibilityTimeout: leasedSeconds });
+    await sleep(1_000 * (leasedSeconds - 30));
 
     expect(await second.receive("jobs")).toEqual([]);
     expect(listCounts(await second.work("jobs", minuteMs))).toEqual([2]);
   });
 
-  test.each(["jobs", "jobs.fifo"])(
+  test.for(["jobs", "jobs.fifo"])(
     "ends within 20 minutes of a task's loss (%s)",
-    async (queue) => {
+    async (queue, { skip }) => {
+      keepInCiIf(queue === "jobs", skip);
       const { startSidecar } = await startWorld();
       const [lost, other] = [await startSidecar(), await startSidecar()];
       await lost.send(queue, "long");
@@ -109,7 +114,7 @@ describe("a visibility timeout of 12 hours", () => {
     for (const task of [first, second, first]) {
       expect(listCounts(await task.receive("once", { VisibilityTimeout: 1_200 }))).toEqual([1]);
       aws.failService(regions.us, "sqs", "hang");
-      await sleep(21 * minuteMs);
+      await sleep(1_000 * maxHiddenSeconds + minuteMs);
       aws.restore(regions.us);
     }
 

@@ -6,12 +6,13 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createSqsEndpoint } from "../../sidecar/endpoint.ts";
 import { startSqsServer } from "../../sidecar/server.ts";
 import { getAddresses } from "../combinations/network.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 import { seed } from "../support/seed.ts";
 import type { Input } from "../support/virtual-aws/tables.ts";
 import { region, useEndpointNetwork } from "./local-network.ts";
 
 const getNetwork = useEndpointNetwork();
-const callCount = Number(process.env.SPANMQ_SQS_CALLS ?? 120);
+const callCount = Number(process.env.SPANMQ_SQS_CALLS ?? (runsReleaseTests ? 120 : 50));
 
 /** Chooses the second arbitrary about once in twelve times. */
 const mostly = <T>(usual: fc.Arbitrary<T>, ...rare: T[]) =>
