@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../client/async/waiting.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import { seed } from "../../support/seed.ts";
 import { Crash } from "../../support/simulator/disturbance.ts";
 import { advance, numbered, useFakeClock } from "../fake-broker.ts";
@@ -397,7 +398,9 @@ describe("a failed direct send", () => {
 
 test("no random history loses, strands or needlessly repeats a message", async () => {
   const occurred = new Set<string>();
-  for (let run = 0; run < 10; run++) await runHistory(seed + run, occurred);
+  // With the fixed seed, CI's two runs have every kind of incident.
+  for (const run of runsReleaseTests ? Array(10).keys() : [0, 8])
+    await runHistory(seed + run, occurred);
   expect([...occurred].sort()).toEqual([
     "a backlog",
     "a direct send",
