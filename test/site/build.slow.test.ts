@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { openPage } from "../console/browser.ts";
 import { createProject } from "../package/support/temporary-project.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 
 const guide = "docs/operations/upgrading.md";
 const manual = {
@@ -35,16 +36,28 @@ const tools = [
   "site/{.npmrc,.vitepress,*.json}",
 ];
 
-test("the site builds with two manuals and a search, and fails on a broken link, anchor or image", {
-  timeout: 900_000,
-}, async () => {
-  const project = createProject(manual);
+const options = { timeout: 900_000 };
+
+/** Installs the site's tools beside the manual and one more page. */
+async function prepareSite(brokenPage: string) {
+  const project = createProject({ ...manual, "docs/broken.md": brokenPage });
   for (const path of globSync(tools)) cpSync(path, project.path(path), { recursive: true });
   await project.run(["git", "init", "--quiet"]);
   await project.run(["npm", "ci", "--prefix", "site", "--prefer-offline", "--no-audit"]);
   const build = () => project.run(["node", "scripts/site/build.ts"], { SPANMQ_SITE_BASE: "/base" });
+  return { project, build };
+}
 
-  await build();
+test("the site has two manuals and a search, and reports broken links", options, async () => {
+  const { project, build } = await prepareSite("[Page](gone.md), [anchor](README.md#gone)");
+  // The links are checked once the site is complete.
+  const report = await build().catch(String);
+  expect(report.match(/(?<=^Broken link in ).*/gm), report).toEqual([
+    "docs/broken.html: /base/docs/gone.html",
+    "docs/broken.html: /base/docs/#gone",
+  ]);
+  expect(report).toContain("exited with 1");
+
   const html = project.read("site/dist/docs/operations/upgrading.html");
   expect(html).toContain("github-alert");
   expect(html).toContain("{{resolve:a}}");
@@ -70,14 +83,10 @@ test("the site builds with two manuals and a search, and fails on a broken link,
   await page.locator("#localsearch-input").fill("How do I keep retrying?");
   await page.locator("a.result").first().waitFor();
   expect(await read("a.result .title.main")).toEqual(["Retries"]);
+});
 
-  project.write("docs/broken.md", "[Page](gone.md), [anchor](README.md#gone)");
-  await expect(build()).rejects.toThrow(
-    "Broken link in docs/broken.html: /base/docs/gone.html\n" +
-      "Broken link in docs/broken.html: /base/docs/#gone\n",
-  );
-
-  project.write("docs/broken.md", "![Image](gone.svg)");
+test.runIf(runsReleaseTests)("a missing image fails the build", options, async () => {
+  const { build } = await prepareSite("![Image](gone.svg)");
   await expect(build()).rejects.toThrow("gone.svg");
 });
 
