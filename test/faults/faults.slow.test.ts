@@ -1,16 +1,15 @@
 import { beforeAll, expect, test } from "vitest";
 import { applyPatch, listFaults } from "./fault.ts";
-import { listTests } from "./list-tests.ts";
+import { findMissingTests } from "./list-tests.ts";
 
-let tests: Awaited<ReturnType<typeof listTests>>;
+let missing: string[];
 beforeAll(async () => {
-  tests = await listTests(listFaults().map(({ file }) => file));
+  missing = (await findMissingTests(listFaults())).map(({ name }) => name);
 });
 
 test.for(listFaults())("$name applies and names an existing test", async (fault) => {
   await applyPatch(fault, ".", "--check");
-  const exists = tests.some(({ file, test: title }) => file === fault.file && title === fault.test);
-  expect(exists, `${fault.file} has no test "${fault.test}"`).toBe(true);
+  expect(missing, `${fault.file} has no test "${fault.test}"`).not.toContain(fault.name);
 });
 
 /** These delivery bugs would lose, duplicate, reorder or strand messages. Each needs a patch. */

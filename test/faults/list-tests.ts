@@ -5,16 +5,29 @@ import { promisify } from "node:util";
 import { scratchFolder } from "../support/scratch-folder.ts";
 import type { Fault } from "./fault.ts";
 
-/** Asks vitest for the full names of the tests in these files, with table rows expanded. */
-export async function listTests(
-  files: readonly string[],
-): Promise<readonly Pick<Fault, "file" | "test">[]> {
+type TestName = Pick<Fault, "file" | "test">;
+
+/** Returns the faults that name no test. Loads a file only if its text does not show the title. */
+export async function findMissingTests(faults: readonly Fault[]): Promise<readonly Fault[]> {
+  let missing = faults;
+  for (const flag of ["--static-parse", "--no-static-parse"]) {
+    const files = missing.map(({ file }) => file);
+    const tests = files.length > 0 ? await listTests(files, flag) : [];
+    missing = missing.filter(
+      (fault) => !tests.some(({ file, test }) => file === fault.file && test === fault.test),
+    );
+  }
+  return missing;
+}
+
+/** Asks vitest for the full names of the tests in these files. */
+async function listTests(files: readonly string[], flag: string): Promise<TestName[]> {
   const outputFile = join(scratchFolder(), "list.json");
   const vitest = "node_modules/vitest/vitest.mjs";
   await promisify(execFile)(process.execPath, [
     vitest,
     "list",
-    "--no-static-parse",
+    flag,
     "--json",
     outputFile,
     ...new Set(files),
