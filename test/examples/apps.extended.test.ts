@@ -47,7 +47,7 @@ const flows: Record<string, Flow> = {
 
 for (const file of globSync("examples/*/app.{ts,mjs}")) {
   const name = basename(dirname(file));
-  test.runIf(runsReleaseTests || name === "service")(
+  test.runIf(runsReleaseTests)(
     `${name} runs without a warning`,
     async () => {
       const { folder, write } = createAppProject({});

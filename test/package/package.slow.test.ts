@@ -20,6 +20,7 @@ import { type BuildOptions, build, transform } from "esbuild";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { functionEntries, maxClientFiles, nodeTarget } from "../../scripts/package/layout.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import { network, oldestNode, synth } from "./support/fixtures.ts";
 import { Project } from "./support/project.ts";
 import { createRelease, type Release } from "./support/release.ts";
@@ -231,23 +232,26 @@ describe("that project with the CDK", () => {
     await expect(project.run(["node", "load-all.mjs"])).resolves.toBe("");
   });
 
-  test("compiles every entry point in both module formats with the oldest supported types", async () => {
-    const tools = new Project(join(workspace, "oldest types"));
-    tools.write("package.json", { private: true });
-    await tools.install("typescript@5.9", "@types/node@20");
-    const imports = Object.keys(manifest.exports)
-      .filter((path) => !path.endsWith(".json") && !path.includes("*"))
-      .map((path, index) => `export * as entry${index} from "spanmq${path.slice(1)}";`);
-    const files = ["entries.mts", "entries.cts"];
-    for (const file of files) project.write(file, imports.join("\n"));
-    project.addProgram("typed-client.ts.txt", "typed.mts");
-    const tsc = tools.path("node_modules/typescript/bin/tsc");
-    const flags = ["--strict", "--noEmit", "--module", "nodenext", "--target", "es2022"];
-    const types = ["--types", "node", "--typeRoots", tools.path("node_modules/@types")];
-    expect(
-      await project.run([process.execPath, tsc, ...flags, ...types, ...files, "typed.mts"]),
-    ).toBe("");
-  });
+  test.runIf(runsReleaseTests)(
+    "compiles every entry point in both module formats with the oldest supported types",
+    async () => {
+      const tools = new Project(join(workspace, "oldest types"));
+      tools.write("package.json", { private: true });
+      await tools.install("typescript@5.9", "@types/node@20");
+      const imports = Object.keys(manifest.exports)
+        .filter((path) => !path.endsWith(".json") && !path.includes("*"))
+        .map((path, index) => `export * as entry${index} from "spanmq${path.slice(1)}";`);
+      const files = ["entries.mts", "entries.cts"];
+      for (const file of files) project.write(file, imports.join("\n"));
+      project.addProgram("typed-client.ts.txt", "typed.mts");
+      const tsc = tools.path("node_modules/typescript/bin/tsc");
+      const flags = ["--strict", "--noEmit", "--module", "nodenext", "--target", "es2022"];
+      const types = ["--types", "node", "--typeRoots", tools.path("node_modules/@types")];
+      expect(
+        await project.run([process.execPath, tsc, ...flags, ...types, ...files, "typed.mts"]),
+      ).toBe("");
+    },
+  );
 
   test("synthesises the app of spanmq init without esbuild or a lock file", async () => {
     expect(existsSync(project.path("node_modules/esbuild"))).toBe(false);
@@ -335,7 +339,8 @@ describe("an unchanged project from cdk init, with the Lambda guide's code", () 
 
   test("synthesises without a warning", () => expectWorkingAssembly(stock));
 
-  test("runs under spanmq dev", () => expectWorkingDev(stock));
+  // The tutorial also runs the packed `spanmq dev`.
+  test.runIf(runsReleaseTests)("runs under spanmq dev", () => expectWorkingDev(stock));
 
   test("lends its packages to the tutorial, whose local steps work as printed", async () => {
     const steps = readTutorialSteps();
@@ -348,7 +353,8 @@ describe("an unchanged project from cdk init, with the Lambda guide's code", () 
   // One entry at a time, because the compiler also finds a type through any other that is imported.
   test.for(Object.keys(manifest.exports).filter((path) => /^\.(\/\w+)?$/.test(path)))(
     "can declare the types that entry point %s names, in both module formats",
-    async (path) => {
+    async (path, { skip }) => {
+      keepInCiIf(path === "./admin", skip);
       const template = readFileSync("test/package/programs/inferred-types.ts.txt", "utf8");
       const files = ["inferred.mts", "inferred.cts"];
       onTestFinished(() => rmSync(stock.path("inferred"), { recursive: true }));
