@@ -9,7 +9,7 @@ import {
   type Version,
 } from "../support/release.ts";
 import { writeFixture } from "./support/fixtures.ts";
-import { formatSources } from "./support/format-sources.ts";
+import { basicSources } from "./support/format-sources.ts";
 import { runLaterReadScenario } from "./support/later-read-scenario.ts";
 import { runLaterWriteScenario } from "./support/later-write-scenario.ts";
 import { runReadScenario } from "./support/read-scenario.ts";
@@ -55,10 +55,14 @@ function listParts(version: Version): Record<string, Generator> {
     });
   for (const scenario of scenariosByVersion[version])
     parts[scenario.name] = async (checkout) => {
-      const { snapshot, ids } = await writeScenario(scenario, { checkout });
-      return { [`${scenario.name}-state`]: { snapshot, ids } };
+      const { snapshot, ids, formats } = await writeScenario(scenario, { checkout });
+      const isCompared = version === latestVersion && !scenario.startsOnlyInRelease;
+      return {
+        [`${scenario.name}-state`]: { snapshot, ids },
+        ...(isCompared && { [`${scenario.name}-formats`]: formats }),
+      };
     };
-  for (const { fixture, write } of version === latestVersion ? formatSources : [])
+  for (const { fixture, write } of version === latestVersion ? basicSources : [])
     parts[fixture] = async (checkout) => ({ [fixture]: await write(checkout) });
   return parts;
 }

@@ -10,7 +10,7 @@ import { describeWrites } from "./written-formats.ts";
 
 const common = { account, subscriptionGrace: 0, topics: ["feed.fifo", "VirtualTopic.sales"] };
 
-export const laterConfiguration: NetworkInput = {
+const laterConfiguration: NetworkInput = {
   network: "compat",
   brokers: {
     us: {
@@ -52,11 +52,8 @@ export const laterSubscriptions = [
 ] as const;
 
 /** Stops a network in the middle of the work that uses the formats added after 0.1. */
-export function runLaterWriteScenario(
-  checkout: string,
-  configuration: NetworkInput = laterConfiguration,
-): Promise<Omit<WriteResult, "events">> {
-  return SteppedNetwork.run({ ...getLaterOptions(checkout), configuration }, async (network) => {
+export function runLaterWriteScenario(checkout: string): Promise<Omit<WriteResult, "events">> {
+  return SteppedNetwork.run(getLaterOptions(checkout), async (network) => {
     for (const broker of brokers) await network.deploy(broker, "Create");
     await network.runFor(4);
     await network.tick();

@@ -48,8 +48,3 @@ function upgradeInput({ edition: _, ...input }: ReleasedInput): NetworkInput {
   );
   return { bestEffortFifoQueues: [">"], ...JSON.parse(json) };
 }
-
-/** Returns a file that gives the previous release the defaults of the current code. */
-export function withSafeDefaults(input: ReleasedInput): NetworkInput {
-  return { ...upgradeInput(input), edition: 2027 };
-}

@@ -54,6 +54,10 @@ import {
   resumedJobScenario,
   sharedJobScenario,
 } from "./since-0.13/stopped-jobs.ts";
+import { largeCommitScenario } from "./since-0.14/large-commit.ts";
+import { movedCopyScenario } from "./since-0.14/moved-copy.ts";
+import { pendingMarkerScenario } from "./since-0.14/pending-markers.ts";
+import { pausedJobScenario } from "./since-0.14/stopped-pause.ts";
 
 const since03 = [
   journalScenario,
@@ -105,6 +109,7 @@ const since013 = [
   oldLetterScenario,
   commitTableScenario,
 ];
+const since014 = [pausedJobScenario, pendingMarkerScenario, movedCopyScenario, largeCommitScenario];
 
 const addedByVersion: Partial<Record<Version, readonly Scenario[]>> = {
   "0.3": since03,
@@ -118,6 +123,7 @@ const addedByVersion: Partial<Record<Version, readonly Scenario[]>> = {
   "0.11": since011,
   "0.12": since012,
   "0.13": since013,
+  "0.14": since014,
 };
 
 /** The scenarios that each release can run. */

@@ -97,6 +97,7 @@ export class SteppedNetwork {
   #hooks!: ProcessHooks;
   #runtime!: Runtime;
   #proxyUrl = "";
+  #variables: Record<string, string> = {};
 
   /** Creates the resources, runs `scenario`, and stops everything. Nothing is deployed yet. */
   static async run<Result>(
@@ -128,6 +129,11 @@ export class SteppedNetwork {
   /** Gives a broker's functions another version's code, and leaves its resources as they are. */
   replaceCode(broker: Broker, checkout: string): void {
     this.#checkouts[broker] = checkout;
+  }
+
+  /** Restarts every function with these further environment variables. */
+  setVariables(variables: Record<string, string>): void {
+    this.#variables = variables;
   }
 
   /** SDK clients that bypass the proxy. */
@@ -344,14 +350,16 @@ export class SteppedNetwork {
     return async (event, context) => {
       const checkout = this.checkoutOf(broker);
       const { create } = await import(pathToFileURL(join(checkout, entry)).href);
+      const key = JSON.stringify([checkout, this.#variables]);
       const handler: Handler =
-        handlers.get(checkout) ??
+        handlers.get(key) ??
         (await create({
           ...environment,
           ...this.environment(broker),
+          ...this.#variables,
           AWS_ACCESS_KEY_ID: getFunctionAccessKey(regions[broker], name),
         }));
-      handlers.set(checkout, handler);
+      handlers.set(key, handler);
       return handler(event, this.#limitTimeChecks(context));
     };
   }

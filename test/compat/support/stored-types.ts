@@ -47,6 +47,10 @@ const definitionsSince013: Definitions = {
   "dead letter sources": ["core/message/formats/dead-letter-source.ts", "DeadLetterSource"],
 };
 
+const definitionsSince014: Definitions = {
+  "topic surveys": ["core/standby/survey.ts", "Survey"],
+};
+
 interface TypeGroup {
   readonly fixture: string;
   /** The first release that has these types. */
@@ -61,6 +65,7 @@ const groups: readonly TypeGroup[] = [
   { fixture: "0.5-stored-types", since: "0.5", types: definitionsSince05 },
   { fixture: "0.12-stored-types", since: "0.12", types: definitionsSince012 },
   { fixture: "0.13-stored-types", since: "0.13", types: definitionsSince013 },
+  { fixture: "0.14-stored-types", since: "0.14", types: definitionsSince014 },
 ];
 
 export function listTypeGroups(version: Version): TypeGroup[] {

@@ -79,7 +79,7 @@ export const sharedJobScenario: Scenario = {
   },
 };
 
-/** Leaves a job with `hasSent` and `isStopped`, which had sent only a part of its backlogs. */
+/** Leaves a job with `isStopped`, which had sent only a part of its backlogs. 0.13 added `hasSent`. */
 export const endedJobScenario: Scenario = {
   name: "stopped-end",
   claim: "a promotion that `promote --end` has stopped sends no more, and the end loses nothing",
@@ -96,7 +96,7 @@ export const endedJobScenario: Scenario = {
   },
   async finish(network, ids): Promise<void> {
     const stopped = await readJob(network);
-    expect(stopped).toMatchObject({ phase: "sending", state: { hasSent: true, isStopped: true } });
+    expect(stopped).toMatchObject({ phase: "sending", state: { isStopped: true } });
     const job = await runToEnd(network);
     expect(job).toMatchObject({ phase: "done", destinations: stopped?.destinations });
     expect(job?.why).toContain('"promote --end" stopped the recovery');

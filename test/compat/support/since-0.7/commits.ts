@@ -35,19 +35,24 @@ export const commitScenario: Scenario = {
 export async function leaveCommit(
   network: SteppedNetwork,
   options: CommitOptions,
+  inputCount = 1,
 ): Promise<SentIds> {
-  await (await network.connect("us")).send("inputs", "input");
+  const producer = await network.connect("us");
+  await Promise.all(Array.from({ length: inputCount }, () => producer.send("inputs", "input")));
   await network.runFor(4);
   const { sqs } = network.clients("us");
   const QueueUrl = queueUrl("us", "q-inputs");
-  const [{ Body: MessageBody, MessageAttributes } = {}] = await takeAll(sqs, QueueUrl);
-  const enqueueInput = () =>
-    sqs.send(new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes }));
-  await enqueueInput();
+  const inputs = await takeAll(sqs, QueueUrl);
+  async function enqueueInputs(): Promise<void> {
+    for (const { Body: MessageBody, MessageAttributes } of inputs)
+      await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes }));
+  }
+  await enqueueInputs();
   await withClient(network, "us", options, async (client) => {
     const consumer = await network.runDuring(client.consume("inputs"), 1_000);
     const transactionId = client.begin();
-    consumer.ack(await network.runDuring(consumer.next(), 1_000), "standard", transactionId);
+    const received = await network.runDuring(Promise.all(inputs.map(() => consumer.next())), 1_000);
+    consumer.ack(received, "standard", transactionId);
     for (const text of ["first", "second"])
       await network.runDuring(client.send("outputs", text, { transactionId, priority: 7 }));
     network.failingQueues.set(/us-sys-ingress/, "rejected");
@@ -55,7 +60,7 @@ export async function leaveCommit(
   });
   network.failingQueues.clear();
   expect(await takeAll(sqs, queueUrl("us", "q-outputs"))).toEqual([]);
-  await enqueueInput();
+  await enqueueInputs();
   return {};
 }
 
