@@ -6,7 +6,7 @@
 // can create the row first, without an `outputsKey`, which cancels the commit.
 //
 // The keys are stored, so they must not change. An early marker has a key of its own, because a
-// gateway of 0.13 would delete its input even if the commit had failed.
+// gateway deletes the input of an ordinary marker without reading a decision.
 
 import type { TransactionCanceledException, TransactWriteItem } from "@aws-sdk/client-dynamodb";
 import type { Commit } from "../connection/commit-store.ts";

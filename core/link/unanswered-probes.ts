@@ -4,7 +4,7 @@
 
 /** The probes that the peer's queue has accepted since the last answered one. */
 export interface UnansweredProbes {
-  /** The link's `answeredAt`. The tally is void once that changes, also under release 0.13. */
+  /** The link's `answeredAt`. The tally is void once that changes. */
   readonly since: number;
   /** How many of them SQS's count included when the latest was sent. */
   readonly counted: number;

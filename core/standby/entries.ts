@@ -22,10 +22,7 @@ export interface Copy {
   readonly isRepeat?: true;
   /** It only makes a stored copy last longer. It opens no stay, and changes no selection. */
   readonly isRenewal?: true;
-  /**
-   * The tag of the one subscription that a move has given this event. 0.13 would recover such a copy
-   * for every subscription, so it needs a standby whose settled release is at least 14.
-   */
+  /** The tag of the one subscription that a move has given this event. */
   readonly subscription?: string;
 }
 

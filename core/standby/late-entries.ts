@@ -14,7 +14,7 @@ export function openLateEntries(stored: LateEntries = { closed: [] }): LateEntri
   );
 }
 
-/** The result has a version only if it has copies, and is otherwise what 0.12 wrote. */
+/** The result has a version only if it has copies. */
 export function addLateEntries(late: LateEntries, update: PageUpdate): LateEntries {
   const receipts = update.receipts.flatMap(({ stays }) => stays);
   const closed = [...new Set([...late.closed, ...receipts])];

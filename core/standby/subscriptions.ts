@@ -49,7 +49,7 @@ export interface KnownSubscriptions {
   /** The time of the latest list whose parts have all arrived. */
   readonly completeAt: number;
   readonly items: readonly (ListedSubscription & { readonly listedAt: number })[];
-  /** The declared subscriptions of the last 15 days, by queue. 0.13 drops this and `datedSince`. */
+  /** The declared subscriptions of the last 15 days, by queue. Absent up to version 0.13. */
   readonly dates?: Readonly<Record<string, SubscriptionDates>>;
   /** When `dates` began. It lacks the subscriptions that were missing from the list at that time. */
   readonly datedSince?: number;
@@ -96,7 +96,7 @@ function dateSubscriptions(
   at: number,
 ): Record<string, SubscriptionDates> {
   const dates = new Map(Object.entries(known.dates ?? {}));
-  // The items take precedence, because 0.13 resets only their dates.
+  // The items take precedence, because a list that 0.13 stored has only those.
   for (const item of known.items.filter(({ isDeclared }) => isDeclared))
     dates.set(getQueue(item), { madeAt: item.madeAt, listedAt: item.listedAt });
   // Until the copies from before `datedSince` have expired, it can be an old one that has returned.

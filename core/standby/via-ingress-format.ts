@@ -79,10 +79,7 @@ const pendingMarkerSchema = /* @__PURE__ */ onFirstUse(() =>
   z.object({ partner: idSchema<BrokerId>(), id: z.string().max(64), destination: z.string() }),
 );
 
-/**
- * Encodes the request for the ingress queue, and for the queue of pending copies. No attribute names
- * a destination or a journal, so 0.13 can deliver it to nobody.
- */
+/** Encodes the request for the ingress queue, and for the queue of pending copies. */
 export function encodePendingMarker({ partner, id, destination }: PendingMarker): WireMessage {
   return {
     body: toXmlSafeJson({ partner, id, destination: toDestinationKey(destination) }),

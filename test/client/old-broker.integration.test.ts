@@ -31,6 +31,12 @@ test.for([
   expect(aws.calls.map(({ action }) => action)).toEqual(["GetItem"]);
 });
 
+test("connect accepts a broker that has a release number in place of features", async () => {
+  aws.oldBroker = { name: "a", features: undefined, upgrade: { from: 16, to: 16, settlesAt: 0 } };
+  const client = await connect({ ...stubBroker, env });
+  await expect(client.close()).resolves.toBeUndefined();
+});
+
 test.for(["admin", "gateway", "bridge between brokers"])("the %s refuses it too", async (name) => {
   await expect(openers[name]?.(env)).rejects.toThrow(advice);
 });

@@ -47,8 +47,12 @@ export interface StubAws {
   readonly messages: object[];
   /** While this is set, every call is denied. */
   isDenying?: boolean;
-  /** Replaces the `features` in the record of the broker that has this name. */
-  oldBroker?: { readonly name: string; readonly features: readonly string[] | undefined };
+  /** Replaces these fields in the record of the broker that has this name. */
+  oldBroker?: {
+    readonly name: string;
+    readonly features: readonly string[] | undefined;
+    readonly upgrade?: object;
+  };
 }
 
 /** Answers for an idle broker, and never closes a socket itself. */
@@ -90,7 +94,9 @@ function answerJson({ oldBroker }: StubAws, action: string, body: string): objec
   const { Entries = [], TableName = "" } = JSON.parse(body || "{}");
   if (action === "GetItem" && !TableName.includes("absent")) {
     const isOld = oldBroker && TableName.includes(`-${oldBroker.name}-`);
-    const stored = JSON.stringify(isOld ? { ...record, features: oldBroker.features } : record);
+    const stored = JSON.stringify(
+      isOld ? { ...record, features: oldBroker.features, upgrade: oldBroker.upgrade } : record,
+    );
     return { Item: { ...JSON.parse(body).Key, v: { S: stored }, rev: { N: "1" } } };
   }
   if (action === "GetSecretValue") return { SecretString: '{"username":"u","password":"p"}' };

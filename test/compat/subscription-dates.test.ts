@@ -54,7 +54,7 @@ test.each<[string, Step[], number[]]>([
   expect((await store(steps)).items.map(({ madeAt }) => madeAt)).toEqual(dates);
 });
 
-test("stores a date in the item, where 0.13 reads it, and under the name of the queue", async () => {
+test("stores a date in the item, and under the name of the queue", async () => {
   const dates = { madeAt: dateFrom(0), listedAt: startAt + minuteMs };
   const known = await store([
     ["now", 0, ""],

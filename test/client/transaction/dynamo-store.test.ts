@@ -229,7 +229,7 @@ describe("a gateway's commit", () => {
     return { table, store, outbox: JSON.parse(table.row?.outbox?.S ?? "") };
   }
 
-  test("keeps its outputs beside the outbox, where 0.12 also reads them", async () => {
+  test("keeps its outputs beside the outbox", async () => {
     const { table, store, outbox } = await storeCommit();
     expect([outbox.outputs, table.row?.rows]).toEqual([[], { N: "1" }]);
     expect(await store.read("k")).toEqual(commit);

@@ -59,7 +59,7 @@ describe("a broker's settled release", () => {
     expect(listAroundSettling(record)).toEqual([previous, release]);
   });
 
-  test("is 12 until then if the upgrade began at 0.12 or earlier", () => {
+  test("is 12 until then if the upgrade began at 0.13 or earlier", () => {
     expect(listAroundSettling(deploy(bare, now))).toEqual([12, release]);
   });
 

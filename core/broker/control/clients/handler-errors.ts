@@ -4,7 +4,7 @@ import type { StateStore } from "../../../model/state-store.ts";
 import type { ConnectionRecord, ConnectionState } from "../../../presence/presence.ts";
 import { handlerErrorRows } from "../../state/rows.ts";
 
-/** What the connection's row has instead. The commands of 0.12 print it. */
+/** What the connection's row has instead. */
 const placeholder = "error not shown";
 
 /**

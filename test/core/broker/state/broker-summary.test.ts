@@ -68,11 +68,17 @@ async function tick(store: StateStore): Promise<void> {
   await store.renewBrokerSummary?.();
 }
 
-test("a reader sees a change of state without loading the record", async () => {
-  const { open, checkRead } = await deploy();
-  await change(open(), { closing: 1 });
-  expect(await checkRead()).toEqual(["read summary"]);
-});
+test.for([
+  ["its features", {}],
+  ["only a release number", { features: [], upgrade: { from: 16, to: 16, settlesAt: 0 } }],
+] as const)(
+  "a reader sees a change of state without loading a record with %s",
+  async ([, fields]) => {
+    const { open, checkRead } = await deploy(fields);
+    await change(open(), { closing: 1 });
+    expect(await checkRead()).toEqual(["read summary"]);
+  },
+);
 
 test("a reader sees a completed upgrade without loading the record", async () => {
   const { open, clock, checkRead } = await deploy();
