@@ -41,6 +41,7 @@ async function findNonEmptyQueues(network: SteppedNetwork, ignored?: RegExp): Pr
     for (const queue of await listQueues(sqs, broker)) {
       if (/^sys-(control|bridge-.*-orders)$/.test(queue) || ignored?.test(`${broker} ${queue}`))
         continue;
+      if (network.isKnownEmpty(broker, queue)) continue;
       const { Attributes = {} } = await sqs.send(
         new GetQueueAttributesCommand({
           QueueUrl: queueUrl(broker, queue),

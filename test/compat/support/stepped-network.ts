@@ -303,7 +303,7 @@ export class SteppedNetwork {
    */
   async runBatch(broker: Broker, queue: string, { deletes = true } = {}): Promise<boolean> {
     const trigger = triggers.find(([pattern]) => pattern.test(queue));
-    if (!trigger) return false;
+    if (!trigger || this.isKnownEmpty(broker, queue)) return false;
     const functionName = queue.match(trigger[0])?.[0].replace(...trigger) ?? "";
     const { sqs } = this.clients(broker);
     const url = queueUrl(broker, queue);
@@ -320,6 +320,16 @@ export class SteppedNetwork {
     const handled = messages.filter(({ MessageId = "" }) => !failed.includes(MessageId));
     if (deletes) await deleteMessages(sqs, url, handled);
     return true;
+  }
+
+  /** Saves a request by reading the emulator's memory. It knows no FIFO queue, and none in an old release. */
+  isKnownEmpty(broker: Broker, queue: string): boolean {
+    const name = physicalName(broker, queue);
+    const stored = this.#runtime.listStandardQueues?.().find((each) => each.name === name);
+    if (!stored) return false;
+    return (
+      stored.messages.length + stored.delayedMessages.length + stored.inflightMessages.size === 0
+    );
   }
 
   async #start(): Promise<void> {

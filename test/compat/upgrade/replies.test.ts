@@ -1,6 +1,7 @@
 import { ReceiveMessageCommand } from "@aws-sdk/client-sqs";
 import { expect, onTestFinished, test } from "vitest";
 import type { Client } from "../../../client/index.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { currentCheckout, importFrom } from "../support/checkout.ts";
 import { type Broker, brokers, regions } from "../support/queues.ts";
@@ -18,7 +19,8 @@ async function expectReplies(client: Client): Promise<void> {
 
 test.for(["previous", "current"])(
   "only the %s release's requester reads its replies, and gets all through an upgrade and a promotion",
-  async (release) => {
+  async (release, { skip }) => {
+    keepInCiIf(release === "previous", skip);
     const checkout = release === "previous" ? previous : currentCheckout;
     const { aws, calls, upgrade, grant } = await deployRelease(previous, input);
     const requester = await grant(previous, "requester", { request: ["orders"] });

@@ -1,6 +1,7 @@
 // Sidecars of both releases share a queue while its brokers are upgraded.
 
 import { expect, onTestFinished, test } from "vitest";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import type { Input } from "../../support/virtual-aws/tables.ts";
 import { currentCheckout, importSidecar } from "../support/checkout.ts";
@@ -69,20 +70,24 @@ test("a primary of the previous release passes on the due time of a new sidecar'
 test.for([
   { task: "a new", standby: "the previous", upgraded: "us" },
   { task: "an old", standby: "this", upgraded: "eu" },
-] as const)("$task task borrows from a standby of $standby release", async ({ upgraded }) => {
-  const { aws, upgrade, startSidecar } = await start();
-  const old = await startSidecar(previous, "us");
-  await upgrade(upgraded);
-  await sleep(120_000);
-  await old.send("old", 10);
-  expect(await old.work(30_000)).toEqual(["old"]);
-  aws.failService(regions.us, "dynamodb");
+] as const)(
+  "$task task borrows from a standby of $standby release",
+  async ({ upgraded }, { skip }) => {
+    keepInCiIf(upgraded === "eu", skip);
+    const { aws, upgrade, startSidecar } = await start();
+    const old = await startSidecar(previous, "us");
+    await upgrade(upgraded);
+    await sleep(120_000);
+    await old.send("old", 10);
+    expect(await old.work(30_000)).toEqual(["old"]);
+    aws.failService(regions.us, "dynamodb");
 
-  const borrowing = await startSidecar(upgraded === "us" ? currentCheckout : previous, "us");
-  await borrowing.send("new");
-  await borrowing.send("delayed", 10);
-  expect(await old.work(30_000)).toEqual(["new", "delayed"]);
-});
+    const borrowing = await startSidecar(upgraded === "us" ? currentCheckout : previous, "us");
+    await borrowing.send("new");
+    await borrowing.send("delayed", 10);
+    expect(await old.work(30_000)).toEqual(["new", "delayed"]);
+  },
+);
 
 test("an old sidecar's letter stays a letter at a standby of the previous release", async () => {
   const { aws, upgrade, startSidecar } = await start();
