@@ -17,28 +17,35 @@ import { getAddresses, regions } from "./network.ts";
 const pair = { from: "us", to: "eu" };
 const dispatchArn = `arn:aws:lambda:${regions.us}:${accountId}:function:spanmq-shop-us-dispatch`;
 const fifoQueues = ["steps.fifo", "homed.fifo"];
-const protect = (broker: string) => [
-  { destination: "queue://>", standby: { broker, mode: "async" } },
-  { destination: "queue://homed.fifo", home: "us", standby: { broker, mode: "async" } },
-];
-// The queue's visibility timeout is then twice the command's timeout.
-const functions = ["us", "eu"].flatMap((broker) =>
-  fifoQueues.map((queue) =>
-    aFunction(broker, `${broker}-${queue.replace(".fifo", "")}`, queue, { timeoutSeconds: 60 }),
-  ),
-);
-const file = {
-  bestEffortFifoQueues: ["steps.fifo"],
-  defaults: { queues: ["orders", ...fifoQueues] },
-  brokers: {
-    us: { region: regions.us, destinationPolicies: protect("eu") },
-    eu: { region: regions.eu, destinationPolicies: protect("us") },
-  },
-  links: [{ link: "us <-> eu", decreaseNetworkConsumerPriority: true }],
-};
-const network = prepareNetwork(file, functions);
 
-async function start(handlerMs = 200) {
+/** Each promotion takes minutes longer with `homed.fifo`, because it moves that queue's home. */
+function prepare(queues: readonly string[]) {
+  const homed = queues.filter((queue) => queue === "homed.fifo");
+  const protect = (broker: string) =>
+    [
+      { destination: "queue://>" },
+      ...homed.map((destination) => ({ destination, home: "us" })),
+    ].map((policy) => ({ ...policy, standby: { broker, mode: "async" } }));
+  // The queue's visibility timeout is then twice the command's timeout.
+  const functions = ["us", "eu"].flatMap((broker) =>
+    queues.map((queue) =>
+      aFunction(broker, `${broker}-${queue.replace(".fifo", "")}`, queue, { timeoutSeconds: 60 }),
+    ),
+  );
+  const file = {
+    bestEffortFifoQueues: ["steps.fifo"],
+    defaults: { queues: ["orders", ...queues] },
+    brokers: {
+      us: { region: regions.us, destinationPolicies: protect("eu") },
+      eu: { region: regions.eu, destinationPolicies: protect("us") },
+    },
+    links: [{ link: "us <-> eu", decreaseNetworkConsumerPriority: true }],
+  };
+  return { functions, network: prepareNetwork(file, functions) };
+}
+
+async function start(declared = ["steps.fifo"], handlerMs = 200) {
+  const { functions, network } = prepare(declared);
   const received: string[] = [];
   const record = async ({ text }: { text: string }) => {
     await sleep(handlerMs);
@@ -112,7 +119,7 @@ async function start(handlerMs = 200) {
 const listSent = (queue: string) => numbered(3).map((number) => `${queue} ${number}`);
 
 test("disables the old primary's FIFO functions until their messages have moved", async () => {
-  const { admin, us, received, loseAndRestore, listDisabled } = await start();
+  const { admin, us, received, loseAndRestore, listDisabled } = await start(fifoQueues);
   await loseAndRestore(fifoQueues);
   const disabled = new Set<unknown>();
   const pauses: unknown[] = [];
@@ -431,6 +438,7 @@ test.for(fifoQueues)(
   async (queue, { skip }) => {
     keepInCiIf(queue === "homed.fifo", skip);
     const { admin, us, eu, received, loseAndRestore } = await start(
+      fifoQueues,
       queue === "steps.fifo" ? 10_000 : 200,
     );
     await loseAndRestore([]);

@@ -20,10 +20,17 @@ const mutual = {
   brokers: { us, eu },
   links: [{ link: "us <-> eu", standby: "sync" }],
 };
+/** The checks of topics are costly, and these brokers skip them. */
+const autoCreateDestinations = ["queue://>"];
+const brokers = { us: { ...us, autoCreateDestinations }, eu: { ...eu, autoCreateDestinations } };
+const mutualQueues = { ...mutual, brokers };
 const protecting = (destination: string) => ({
   brokers: {
-    us: { ...us, destinationPolicies: [{ destination, standby: { broker: "eu", mode: "async" } }] },
-    eu,
+    ...brokers,
+    us: {
+      ...brokers.us,
+      destinationPolicies: [{ destination, standby: { broker: "eu", mode: "async" } }],
+    },
   },
   links: ["us <-> eu"],
 });
@@ -92,7 +99,7 @@ test("finds a protected name, which the printed policy grants", async () => {
 });
 
 test("fails at once if the standby may not send, and status stays healthy", async () => {
-  const world = await startVerifyWorld(mutual);
+  const world = await startVerifyWorld(mutualQueues);
   const before = world.listResources();
   world.aws.interfere((call) => (isReplaySend(call) ? denial : undefined));
   const report = await world.verify("-b", "us");
@@ -149,7 +156,7 @@ test.for([
 });
 
 test("leaves nothing if the standby's dispatch routes the message after the cleanup", async () => {
-  const world = await startVerifyWorld(mutual);
+  const world = await startVerifyWorld(mutualQueues);
   const before = world.listResources();
   let isSent = false;
   world.aws.interfere((call) => {
@@ -167,7 +174,7 @@ test("leaves nothing if the standby's dispatch routes the message after the clea
 });
 
 test("stops its job after Ctrl-C, before it deletes a queue", async () => {
-  const world = await startVerifyWorld(mutual, 60);
+  const world = await startVerifyWorld(mutualQueues, 60);
   const before = world.listResources();
   const running = world.verify("-b", "us");
   while ((await listJobs(world)).length === 0) await sleep(500);
@@ -257,7 +264,7 @@ test.for<[string, (call: Call) => boolean]>([
   ["stop a job", (call) => call.operation === "PutItem" && call.input.Item.pk.S === "job#"],
 ])("is skipped if the operator may not %s", async ([action, isDenied], { skip }) => {
   keepInCiIf(action === "stop a job", skip);
-  const world = await startVerifyWorld(mutual);
+  const world = await startVerifyWorld(mutualQueues);
   const before = world.listResources();
   world.aws.interfere((call) =>
     call.caller === world.operator.token && isDenied(call) ? denial : undefined,
@@ -290,7 +297,7 @@ test.for([0, 60])(
   "fails if the standby does not read its clients' journal, with counts that lag by %i s",
   async (depthLagSeconds, { skip }) => {
     keepInCiIf(depthLagSeconds === 60, skip);
-    const world = await startVerifyWorld(mutual, depthLagSeconds);
+    const world = await startVerifyWorld(mutualQueues, depthLagSeconds);
     const before = world.listResources();
     world.aws.interfere(({ operation, input }) =>
       operation === "PollQueue" && input.queueArn.endsWith("eu-sys-journal-client-us")
