@@ -24,6 +24,7 @@ test("a job that has released new FIFO messages does not hold them again", async
   expect(await listStages({ hasSent: true, hasRouted: true })).toEqual([
     "checkDecision",
     "recoverSubscriptions",
+    "startLatePasses",
     "done",
   ]);
 });

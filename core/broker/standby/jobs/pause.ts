@@ -1,14 +1,8 @@
-// A job pauses before many scheduled messages that are not due, and recovers the subscriptions first.
-// Sending those messages, and folding their receipts, can take half an hour.
-//
-// New FIFO messages stay held. An old home that returns needs late passes to keep their order, and
-// those cannot run before the scheduled messages are sent.
+// How a job starts and ends its pause. core/standby/stages.ts lists what it does meanwhile.
 
 import { scaleToMemory } from "../../../config/standby-size.ts";
 import { maxPauseMs } from "../../../config/standby-waits.ts";
-import { foldForJob } from "./job.ts";
-import { waitForDispatch } from "./release-fifo.ts";
-import { listRecoveries, sendBacklogs, watchSubscriptions } from "./subscriptions.ts";
+import { listRecoveries } from "./subscriptions.ts";
 import type { PromoteJob } from "./topic-scan.ts";
 
 /** Each can have a page of its own. This many then take less time than the pause adds to the job. */
@@ -23,23 +17,17 @@ export async function startPause(job: PromoteJob, scheduled: number): Promise<bo
   return true;
 }
 
-/** Returns whether the pause is over. The job's last stage does whatever it has left. */
-export async function runPause(job: PromoteJob): Promise<boolean> {
-  const { until = 0 } = job.state.pause ?? {};
-  if (job.context.clock() < until && !(await serveSubscriptions(job, until))) return false;
-  job.resetWait();
-  job.updateState({ pause: { until, stage: "over" } });
-  return true;
+/** The job recovers the rest of the subscriptions after its scheduled messages. */
+export function endPauseIfOverdue(job: PromoteJob): true {
+  return job.context.clock() < (job.state.pause?.until ?? 0) || endPause(job);
 }
 
-async function serveSubscriptions(job: PromoteJob, until: number): Promise<boolean> {
-  if (job.state.pause?.stage === "dispatch") {
-    await watchSubscriptions(job);
-    const isRouted = await waitForDispatch(job);
-    // The subscriptions need a complete fold, so the receipts of the due messages use this wait.
-    if (!(await foldForJob(job)) || !isRouted) return false;
-    job.resetWait();
-    job.updateState({ pause: { until, stage: "subscriptions" } });
-  }
-  return sendBacklogs(job);
+export function endPause(job: PromoteJob): true {
+  return advancePause(job, "over");
+}
+
+export function advancePause(job: PromoteJob, stage: "subscriptions" | "over"): true {
+  job.resetWait();
+  job.updateState({ pause: { until: job.state.pause?.until ?? 0, stage } });
+  return true;
 }
