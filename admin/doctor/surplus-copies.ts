@@ -2,6 +2,8 @@ import { ignoreDenial } from "../../aws/errors.ts";
 import { sleep, waitUntil } from "../../client/internal.ts";
 import { journalRows } from "../../core/broker/state/rows.ts";
 import { findStandby } from "../../core/config/standby.ts";
+import { getWaits } from "../../core/config/standby-waits.ts";
+import { awsDepthLagMs } from "../../core/config/timing.ts";
 import { type DestinationKey, toDestination } from "../../core/destination/destination.ts";
 import { describeFailure } from "../../core/error-text.ts";
 import { formatNames } from "../../core/format-names.ts";
@@ -14,11 +16,8 @@ import { countHeldMessages } from "../standby/held-messages.ts";
 import { hasUnreadRecords } from "../standby/journal-behind.ts";
 import type { DoctorOptions } from "../types/doctor.ts";
 
-/**
- * The time for a receipt to reach the standby. A client buffers it, SQS delays it for up to 10
- * seconds, and Lambda holds it for 20.
- */
-const receiptDelayMs = 45_000;
+/** The time for a receipt to reach the standby, with a margin for the client that buffers it. */
+const receiptDelayMs = getWaits({ depthLagMs: awsDepthLagMs }).recordDelayMs + 15_000;
 /** The longest wait for a standby's next summary, which it writes once a minute. */
 const summaryTimeoutMs = 130_000;
 const pollIntervalMs = 2_000;

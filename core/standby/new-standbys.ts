@@ -10,7 +10,7 @@ import {
   listWrittenJournals,
   type PrimaryConfig,
 } from "../config/standby.ts";
-import type { Waits } from "../config/standby-waits.ts";
+import { maxClientSkewMs, type Waits } from "../config/standby-waits.ts";
 import { type Destination, toDestination } from "../destination/destination.ts";
 import { intersectFilters } from "../destination/overlap.ts";
 import { isVerifyDestination } from "../destination/verify.ts";
@@ -39,11 +39,6 @@ export interface NewStandby {
 export interface NewStandbys {
   readonly newStandbys?: readonly NewStandby[];
 }
-
-/** A stored scheduled message gets a copy if it is not due within this time. */
-export const firstCopyLeadMs = 3_600_000;
-/** AWS refuses the calls of a client whose clock is further behind. */
-const maxClientSkewMs = 900_000;
 
 /** Returns the new standbys that a deployment stores in place of `stored`. */
 export function listNewStandbys(

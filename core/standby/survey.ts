@@ -2,6 +2,7 @@
 // need not read the others. Receipts are never withdrawn, so only a new copy can add such a page.
 
 import * as z from "zod";
+import { surveyMarginMs } from "../config/standby-waits.ts";
 import { parseJson } from "../message/wire/text.ts";
 
 const surveySchema = z.object({
@@ -21,9 +22,6 @@ interface Subscriber {
   readonly tag: string;
   readonly madeAt: number;
 }
-
-/** A write takes up to 30 seconds, and can be dated from its start. The rest is for the clocks. */
-export const surveyMarginMs = 60_000;
 
 /** A survey that is missing or unreadable covers nothing, which only makes a promotion read more. */
 export function parseSurvey(text = ""): Survey {

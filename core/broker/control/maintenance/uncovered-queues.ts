@@ -5,6 +5,7 @@ import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { listTopicStandbys } from "../../../config/journals.ts";
 import { listOutgoingConnectors } from "../../../config/outgoing-connectors.ts";
 import { findStandby, listStandbysOf } from "../../../config/standby.ts";
+import { firstCopyLeadMs } from "../../../config/standby-waits.ts";
 import { maxSqsDelaySeconds } from "../../../delivery/back-off.ts";
 import {
   type Destination,
@@ -20,12 +21,7 @@ import type { StateStore, Stored } from "../../../model/state-store.ts";
 import { getSubscriptionQueue } from "../../../presence/durable.ts";
 import type { DrainableQueue } from "../../../routing/plan.ts";
 import { describeCount } from "../../../standby/job-counts.ts";
-import {
-  awaitsMarks,
-  firstCopyLeadMs,
-  isNewlyProtected,
-  type NewStandby,
-} from "../../../standby/new-standbys.ts";
+import { awaitsMarks, isNewlyProtected, type NewStandby } from "../../../standby/new-standbys.ts";
 import { emptyDrainRecord } from "../../backlog/depth-readings.ts";
 import { getBacklogKey, listUndeliveredQueues } from "../../backlog/queues.ts";
 import type { ControlPorts } from "../../control-ports.ts";

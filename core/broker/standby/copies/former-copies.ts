@@ -1,15 +1,13 @@
 // A `sync` publisher copies an event for the subscriptions in its own configuration, which lags a
 // deployment. The broker remembers the rules that it has replaced, so that it can end those copies.
 
+import { maxPublisherLagMs } from "../../../config/standby-waits.ts";
 import { weekMs } from "../../../delivery/retention.ts";
 import type { Destination } from "../../../destination/destination.ts";
 import { findSubscription } from "../../../destination/virtual.ts";
 import type { Message } from "../../../message/message.ts";
 import type { BrokerRecord } from "../../../model/records.ts";
 import { listCopiedSubscriptions } from "../../../standby/client/copies.ts";
-
-/** A publisher follows a deployment within a minute, unless it cannot read the table. */
-const maxPublisherLagMs = 3_600_000;
 
 /** Lists the queues for which a publisher with an earlier configuration may have copied an event. */
 export function listFormerCopies(

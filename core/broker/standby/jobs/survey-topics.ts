@@ -1,6 +1,7 @@
 // Maintenance keeps the topics' surveys, with the test that a promotion applies to a page.
 
 import { mapConcurrently } from "../../../batches.ts";
+import { surveyMarginMs } from "../../../config/standby-waits.ts";
 import type { BrokerId } from "../../../ids.ts";
 import { getPageNumber, type Page } from "../../../standby/layout.ts";
 import {
@@ -9,7 +10,6 @@ import {
   listCovered,
   parseSurvey,
   type Survey,
-  surveyMarginMs,
 } from "../../../standby/survey.ts";
 import { allPages, listChangedPages, listCopiedPages, listPages } from "../journal/list-pages.ts";
 import type { StandbyContext } from "../journal/ports.ts";

@@ -1,6 +1,6 @@
 // The passes that a promotion makes over its topics, and the pages that each of them reads.
 
-import { getWaits } from "../../../config/standby-waits.ts";
+import { getWaits, recentPassMs } from "../../../config/standby-waits.ts";
 import { isFifoName } from "../../../destination/fifo.ts";
 import { getPassStartTime, type LatePass } from "../../../standby/late-copies.ts";
 import { getExpiryTime, getPageNumber } from "../../../standby/layout.ts";
@@ -10,7 +10,6 @@ import { listUnsettledPages } from "./survey-topics.ts";
 import { mayNeedSince, type PromoteJob, type TopicPass } from "./topic-scan.ts";
 import type { Recovery, Topic } from "./topics.ts";
 
-const recentPassMs = 10 * 60_000;
 const noPages: PageRange = { ...allPages, pages: [] };
 
 /** Reads every page in which a subscription may lack an event, however old it is. */
