@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { BacklogRecord } from "../../core/ports/queues.ts";
 import { summariseOrder } from "../support/histories/order-gate.ts";
-import { keepInCiIf } from "../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import type { Disturbance } from "../support/simulator/disturbance.ts";
 import { findViolations } from "./invariants.ts";
 import { runHandoverSeed } from "./network/handover-scenario.ts";
@@ -29,14 +29,17 @@ test("swapped deliveries violate an invariant where order is promised", async ()
   );
 });
 
-test("swapped deliveries exceed the ceiling where order is best effort", async () => {
-  const results = [];
-  for (const seed of [1, 3, 4, 5, 7, 8, 9, 11])
-    results.push(await runHandoverSeed(seed, swapDeliveries));
-  expect(summariseOrder(results.flatMap(({ order }) => order ?? []))).toMatchObject([
-    { isAboveCeiling: true },
-  ]);
-});
+test.runIf(runsReleaseTests)(
+  "swapped deliveries exceed the ceiling where order is best effort",
+  async () => {
+    const results = [];
+    for (const seed of [1, 3, 4, 5, 7, 8, 9, 11])
+      results.push(await runHandoverSeed(seed, swapDeliveries));
+    expect(summariseOrder(results.flatMap(({ order }) => order ?? []))).toMatchObject([
+      { isAboveCeiling: true },
+    ]);
+  },
+);
 
 // Each seed has reordered a group. Whether it still does depends on timing, and is not promised.
 test.for([
