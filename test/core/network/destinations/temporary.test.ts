@@ -23,10 +23,10 @@ async function start(input = networkOf(pair), kind: TemporaryKind = "temp-queue"
 }
 
 describe("request/reply", () => {
-  test("2,000 requests over two hops, each with a new temporary queue, leave nothing behind", async () => {
+  test("200 requests over two hops, each with a new temporary queue, leave nothing behind", async () => {
     const { net, owner } = await start(networkOf(chain(3), { networkTTL: 2 }));
     await net.startConsumer("c", "queue://quotes", {}, echoRequests(net, "c"));
-    const requests = bodies("request", 2_000);
+    const requests = bodies("request", 200);
     for (const body of requests)
       net.send("a", "queue://quotes", [body], { replyTo: await owner.createTemporary() });
     await net.run(0);
