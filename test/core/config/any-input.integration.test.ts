@@ -8,6 +8,7 @@ import { defaultsSchema } from "../../../core/config/schema/defaults.ts";
 import { jmsBridgeSchema } from "../../../core/config/schema/jms-bridge.ts";
 import { networkSchema } from "../../../core/config/schema/network.ts";
 import { describeConfigFault } from "../../../core/config/validation/fault.ts";
+import { runsReleaseTests } from "../../support/release-only.ts";
 import { aConnector, listFaults } from "./parse.ts";
 
 const anything = fc.anything({
@@ -99,7 +100,7 @@ describe("arbitrary input", () => {
         ).toEqual([]);
         expect(new Set(sentences).size).toBe(sentences.length);
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsReleaseTests ? 2_000 : 500 },
     );
   });
 

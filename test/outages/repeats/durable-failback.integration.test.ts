@@ -77,9 +77,8 @@ test("an early end leaves the subscriber no backlog to wait for until its merge"
 });
 
 test("a move back names the subscriber that is still connected", async () => {
-  const world = await startDurableWorld();
-  await world.failOver();
-  await world.admin.endPromotion(pair);
+  const world = await startAtStandby();
+  await world.moveSubscriber("eu");
 
   await expect(world.admin.moveDurable(back)).rejects.toMatchObject({
     code: "SUBSCRIPTION_IN_USE",

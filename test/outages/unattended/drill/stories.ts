@@ -9,7 +9,7 @@ export interface Story extends Omit<Plan, "seed"> {
   readonly decisions?: readonly Milestone[];
   /** FIFO groups keep their order even across the producers' moves. */
   readonly keepsOrder?: true;
-  /** CI has time for one plan of each kind of consumer and of decision. */
+  /** CI has time for only a few plans. The release tests run all. */
   readonly runsInCi?: true;
 }
 
@@ -40,7 +40,6 @@ export const regressions: Record<string, Story> = {
     keepsOrder: true,
   },
   "a broker that is promoted soon after its own outage gets the producers": {
-    runsInCi: true,
     seed: 731_014,
     consumers: "worker",
     hasBursts: true,
