@@ -15,6 +15,7 @@ import { type Clients, type LocalNetwork, startNetwork } from "../../local/index
 import { createDirectory, runCli } from "../cli/run-cli.ts";
 import { runInProcess } from "../cli/run-in-process.ts";
 import { eventually } from "../support/eventually.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 import { unusedEndpoint } from "../support/unused-endpoint.ts";
 import { startExample } from "./start-example.ts";
 
@@ -48,7 +49,12 @@ test("plain-sdk: a message crosses regions without the client", async () => {
   await eventually(receiver.output).toContain("user 7 signed in");
 });
 
-test("replicate-topic: a plain subscriber in eu receives messages published in us", async () => {
+/** For an example that is only a network file. CI runs its features in other tests. */
+const skip = !runsReleaseTests;
+
+test("replicate-topic: a plain subscriber in eu receives messages published in us", {
+  skip,
+}, async () => {
   const network = await startForTest("examples/replicate-topic/network.jsonc");
   const [us, eu] = [network.clientsFor("us-east-1"), network.clientsFor("eu-west-1")];
   await subscribeInbox(eu, "spanmq-market-eu-t-prices");
@@ -60,7 +66,7 @@ test("replicate-topic: a plain subscriber in eu receives messages published in u
   }).toBe("1.08");
 });
 
-test("three-regions: a message travels from us through eu to ap", async () => {
+test("three-regions: a message travels from us through eu to ap", { skip }, async () => {
   const { environmentFor } = await startForTest("examples/three-regions/network.jsonc");
   const network = "global";
   await using us = await connect({ network, broker: "us", env: environmentFor("us-east-1") });
@@ -79,7 +85,9 @@ test("virtual-destinations: queue consumers in eu attract topic messages from us
   await eventually(output).toContain("Consumer.billing.VirtualTopic.Orders: order 1");
 });
 
-test("existing-resources: bridges carry a queue and a topic to another region", async () => {
+test("existing-resources: bridges carry a queue and a topic to another region", {
+  skip,
+}, async () => {
   const network = await startForTest("examples/existing-resources/network.jsonc");
   const [us, eu] = [network.clientsFor("us-east-1"), network.clientsFor("eu-west-1")];
   await subscribeInbox(eu, "events");

@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { minRecoveredAgeMs } from "../../core/config/standby-waits.ts";
 import { runCli, startCli } from "../cli/run-cli.ts";
 import { createAppProject } from "../local/app/project.ts";
+import { runsReleaseTests } from "../support/release-only.ts";
 import { type RunbookStep, readRunbookNetwork, readRunbookSteps } from "../support/runbook.ts";
 
 const steps = readRunbookSteps();
@@ -30,7 +31,10 @@ const { folder: cwd } = createAppProject({
 /** The variables that point a command at the local network. */
 let env: Record<string, string>;
 
-test("the runbook's main path recovers each message once", { timeout: 600_000 }, async () => {
+// In CI, the tutorial takes `spanmq dev` through a promotion.
+const options = { timeout: 600_000, skip: !runsReleaseTests };
+
+test("the runbook's main path recovers each message once", options, async () => {
   expect(steps.map(({ heading }) => heading)).toEqual([
     "1. Confirm the failure",
     "2. Move the producers",
