@@ -3,12 +3,13 @@
 import { expect, test } from "vitest";
 import { recordAdoptions } from "../../core/broker/lifecycle/subscription-times.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { NetworkInput } from "../../core/config/define-network.ts";
 import { aBrokerConfig } from "../support/broker-config.ts";
 
 const mail = { topic: "payments", selector: "kind = 'paid'" };
 const at = (time: number) => ({ adoptedAt: { "queue://mail": time } });
 
-function configure(subscriptions: object): BrokerConfig {
+function configure(subscriptions: NonNullable<NetworkInput["subscriptions"]>): BrokerConfig {
   const brokers = { us: { region: "us-east-1" } };
   const input = { network: "compat", defaults: { topics: ["payments"] }, subscriptions, brokers };
   return aBrokerConfig(input, "us");

@@ -5,6 +5,7 @@ import { App, Stack, Stage } from "aws-cdk-lib";
 import { Annotations, Match, Template } from "aws-cdk-lib/assertions";
 import {
   Code,
+  type IFunction,
   Function as LambdaFunction,
   Runtime,
   StartingPosition,
@@ -263,7 +264,7 @@ describe("a function's version of Node.js", () => {
     const stack = new Stack(new App(), "App", { env });
     const fn = new LambdaFunction(stack, "Bill", { runtime, ...toCode({ "index.js": script }) });
     const broker = Broker.fromNetwork(stack, "Us", { network, broker: "us" });
-    broker.queue("jobs")[method](fn.addAlias("live"));
+    broker.queue("jobs")[method](fn.addAlias("live") as IFunction);
   }
 
   const refusal = /^App\/Bill has the runtime nodejs20\.x.*needs Node\.js 22.*Set runtime/;
