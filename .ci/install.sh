@@ -23,8 +23,8 @@ require_java() {
 }
 
 install_chromium() {
-  if command -v "${CHROMIUM:-chromium}" >/dev/null; then return; fi
-  install_packages chromium
+  if command -v "${CHROMIUM:-chromium}" chromium-headless-shell >/dev/null; then return; fi
+  install_packages chromium-headless-shell
 }
 
 install_curl() {
