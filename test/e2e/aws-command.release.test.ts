@@ -8,7 +8,7 @@ import { runCommand } from "../support/e2e/command.ts";
 import { prepareMiniStack } from "../support/e2e/may-run.ts";
 import { createRole } from "../support/e2e/roles.ts";
 
-// deployed.extended.test.ts covers the suite itself, so this test deploys nothing.
+// deployed.slow.test.ts covers the suite itself, so this test deploys nothing.
 test("e2e:aws needs confirmation, and deletes only the resources of its run", async (context) => {
   const prepared = await prepareMiniStack(process.env);
   if ("why" in prepared) return context.skip(prepared.why);

@@ -33,12 +33,19 @@ test("the weekly workflow runs every part", () => {
   expect(listed).toEqual([...listParts("gate"), ...listParts("other")]);
 });
 
-test("ci.md lists the gate's parts with their times, and then the others", () => {
+test("ci.md lists the gate's parts, and then the others", () => {
   const page = readFileSync(packageFile("docs/design/ci.md"), "utf8");
-  const timed = page.match(/(?<=^\| `)[\w-]+(?=` \| \d+ min)/gm);
-  expect(timed).toEqual(listParts("gate"));
-  for (const part of listParts("other"))
-    expect(page).toContain(`| \`${part.replace("-2", "-1")}\``);
+  const tables = page.slice(page.indexOf("The gate has these parts"), page.indexOf("### Recorded"));
+  const [gate, other] = tables
+    .split("Before a release")
+    .map((table) => table.match(/(?<=^\| `)[\w-]+/gm)?.toSorted());
+  expect(gate).toEqual(listParts("gate").toSorted());
+  // The two halves of a part share a row.
+  expect(other).toEqual(
+    listParts("other")
+      .filter((part) => !part.endsWith("-2"))
+      .toSorted(),
+  );
 });
 
 test("each random part has one valid line of seeds", () => {

@@ -30,7 +30,7 @@ export interface RunOptions {
 
 export const runNamePattern = /^e2e[0-9a-f]{8}$/;
 
-const suites = ["test/e2e/failover.release.test.ts", "test/e2e/deployed.extended.test.ts"];
+const suites = ["test/e2e/failover.release.test.ts", "test/e2e/deployed.slow.test.ts"];
 
 /** Asks for confirmation, runs the probes and the suites, and cleans up. True if all succeeded. */
 export async function runInAccount(
