@@ -8,6 +8,8 @@ export const largeCommitScenario: Scenario = {
   configuration: commitScenario.configuration,
   async start(network) {
     const ids = await leaveCommit(network, {}, 100);
+    // A snapshot keeps no sender, so control would refuse the gateway's last report once restored.
+    await network.runUntilIdle();
     // A gateway looks for an early marker only if its input can be a repeat, as a late one can.
     network.advanceClock(10 * 60_000);
     return ids;
