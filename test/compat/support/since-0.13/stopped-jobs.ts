@@ -91,7 +91,9 @@ export const endedJobScenario: Scenario = {
     // An end stops a job only once the returning primary has confirmed the promotion.
     network.pausedQueues = /sys-standby-tasks/;
     await network.tick();
-    await requestEnd(network, ({ state }) => state?.isStopped === true);
+    // From 0.14, the end first gives the job five minutes to recover the subscriptions.
+    const passMinute = () => network.tickFor(1);
+    await requestEnd(network, ({ state }) => state?.isStopped === true, passMinute);
     return ids;
   },
   async finish(network, ids): Promise<void> {
@@ -143,11 +145,15 @@ function isSendOfCopies({ action, input }: Call): boolean {
 async function requestEnd(
   network: SteppedNetwork,
   isChanged: (job: JobRecord) => boolean,
+  whileWaiting?: () => Promise<void>,
 ): Promise<void> {
   const admin = await network.connectAdmin("eu");
   const waiting = new AbortController();
-  const ending = admin.endPromotion({ ...pair, signal: waiting.signal });
-  while (!isChanged((await readJob(network)) as JobRecord)) await Promise.race([ending, sleep(50)]);
+  const ending = admin.endPromotion({ ...pair, timeoutMs: 1_800_000, signal: waiting.signal });
+  while (!isChanged((await readJob(network)) as JobRecord)) {
+    await Promise.race([ending, sleep(50)]);
+    await whileWaiting?.();
+  }
   waiting.abort();
   await expect(ending).rejects.toMatchObject({ code: "ABORTED" });
 }
