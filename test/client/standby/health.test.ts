@@ -40,7 +40,7 @@ function setUp() {
 
   const send = (queue = "continue", body = "m") => time(() => connection.send(queue, body));
   const cancel = () =>
-    time(() => connection.cancelScheduled("queue://continue", `dedup-${"0".repeat(32)}`));
+    time(() => connection.cancelScheduled("queue://fail", `dedup-${"0".repeat(32)}`));
   return { broker, standby, bodies, connection, openPartner, time, send, cancel };
 }
 
