@@ -22,7 +22,7 @@ it("continues from the position that 0.13 has stored", () => {
   expect([find(b)?.read(), find(c)?.read()]).toEqual([{ cursor }, {}]);
 });
 
-it("stores only the fields of 0.13 while it reads one topic at a time", () => {
+it("stores no later positions while the topics finish in their order", () => {
   const { pass, find } = divide({});
 
   find(a)?.write({});
