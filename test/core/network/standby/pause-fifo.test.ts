@@ -5,6 +5,7 @@ import { isRecoveringHome } from "../../../../core/broker/standby/promotion/home
 import { leaseRows, readBrokerRecord } from "../../../../core/broker/state/rows.ts";
 import { maxPauseMs } from "../../../../core/config/standby-waits.ts";
 import { hourMs, minuteMs } from "../../../support/durations.ts";
+import { keepInCiIf } from "../../../support/release-only.ts";
 import { bodies } from "../../../support/simulator/network.ts";
 import { interceptCalls } from "../../../support/simulator/standby.ts";
 import { networkOf } from "../../../support/simulator/topologies.ts";
@@ -12,7 +13,7 @@ import { ledger, orders } from "./journal-scene.ts";
 import { start, ticks } from "./topic-scene.ts";
 
 /** `us` has so many scheduled messages that a job pauses. `promoteSlowly` then holds those back. */
-async function startWithScheduled({ hasHome = true, hasTopic = false } = {}) {
+async function startWithScheduled({ hasHome = true, hasTopic = false, scheduled = 30 } = {}) {
   const standby = { broker: "eu", mode: "sync", onFailure: "continue" } as const;
   const homes = hasHome ? [{ destination: ledger, home: "us" }] : [];
   const declared = { queues: ["orders", "ledger.fifo"], topics: ["ticks.fifo"] };
@@ -28,7 +29,8 @@ async function startWithScheduled({ hasHome = true, hasTopic = false } = {}) {
   const net = await start(networkOf("us <-> eu", {}, { brokers }));
   if (hasTopic) await net.visit("us", ticks);
   const producer = net.connect("us");
-  for (const text of bodies("later", 30)) await producer.send(orders, text, { delayMs: hourMs });
+  for (const text of bodies("later", scheduled))
+    await producer.send(orders, text, { delayMs: hourMs });
   await net.run(3_000);
   const { retained, stateStore } = net.broker("eu");
   /** Stands for a share of the scheduled messages that is still being sent. */
@@ -164,4 +166,47 @@ describe("while a promotion sends many scheduled messages", () => {
 
     expect(await net.visit("eu", ticks)).toEqual(sent);
   });
+});
+
+describe("a producer that moves to the standby during a partition", () => {
+  const sent = bodies("m", 56);
+
+  /** The producer sends every five seconds, so `movesAt` and `healsAt` count its messages. */
+  async function receive(scheduled: number, movesAt: number, healsAt: number) {
+    const net = await startWithScheduled({ scheduled });
+    net.cut("us", "eu");
+    const job = scheduled ? net.promoteSlowly() : undefined;
+    if (!job) net.startPromotion("us", "eu");
+    for (const [index, text] of sent.entries()) {
+      if (index === healsAt) net.heal("us", "eu");
+      await net.sendSteadily(index < movesAt ? "us" : "eu", [text]);
+    }
+    await (job ? job.finish() : net.run(3 * minuteMs));
+    const consumer = net.connect("eu");
+    await consumer.consume(ledger);
+    await net.run(minuteMs);
+    return consumer;
+  }
+
+  it("keeps its order if the partition ends before the release", async () => {
+    expect((await receive(30, 18, 20)).bodies()).toEqual(sent);
+  });
+
+  it.for([
+    ["before", 4],
+    ["after", 18],
+  ] as const)(
+    "%s the decision gets the order of a promotion without a pause, if the partition lasts",
+    async ([when, movesAt], { skip }) => {
+      keepInCiIf(when === "after", skip);
+      const paused = await receive(30, movesAt, 46);
+
+      expect(paused.bodies()).toEqual((await receive(0, movesAt, 46)).bodies());
+      const [stranded, moved] = [sent.slice(0, movesAt), sent.slice(movesAt)];
+      for (const part of [stranded, moved])
+        expect(paused.bodies().filter((text) => part.includes(text))).toEqual(part);
+      const overtaken = paused.received.filter((_, at) => stranded.includes(paused.bodies()[at]));
+      expect(overtaken.map(({ message }) => message.recovery)).toEqual(stranded.map(() => "late"));
+    },
+  );
 });
