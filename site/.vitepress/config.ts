@@ -46,6 +46,7 @@ export default defineConfig({
           { text: "Overview", link: "/overview" },
           { text: "Changelog", link: "/CHANGELOG" },
           { text: "Upgrading", link: "/docs/operations/upgrading" },
+          { text: "Earlier upgrade steps", link: "/docs/earlier-releases" },
           { text: "All pages", link: "/docs/" },
         ],
       },

@@ -41,7 +41,7 @@ export function toInputOf(checkout: string, input: ReleasedInput): NetworkInput 
   return readsFormerKeys(checkout) ? (input as NetworkInput) : upgradeInput(input);
 }
 
-/** Follows the changelog: removes the former keys, and permits FIFO queues without a home. */
+/** Takes the steps for 0.13: removes the former keys, and permits FIFO queues without a home. */
 function upgradeInput({ edition: _, ...input }: ReleasedInput): NetworkInput {
   const json = JSON.stringify(input, (key, value) =>
     formerKeys.includes(key) ? undefined : value,

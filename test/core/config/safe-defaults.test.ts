@@ -168,7 +168,7 @@ test.for(Object.entries(safeDeployment))("an explicit deployment.%s wins", ([key
 
 test.for([2026, "2026", 2028, "latest", true, null])("refuses the edition %j", (edition) => {
   expect(listFaults(aNetwork({}, { edition }))).toEqual([
-    expect.stringMatching(/^`edition` .*: is no version .* 2027: remove the key.*CHANGELOG/),
+    expect.stringMatching(/^`edition` .*: is no version .* 2027: remove the key.*earlier-releases/),
   ]);
 });
 
