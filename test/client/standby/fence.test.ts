@@ -173,6 +173,17 @@ describe("asking the standby", () => {
     expect(listCodes()).toEqual(["STANDBY_CHECK_FAILED"]);
   });
 
+  test("says to keep the consumer running if the standby's region is down", async () => {
+    const { standby, problems, check } = setUp();
+    standby.state = "down";
+    expect(await check()).toBeUndefined();
+    expect(problems).toMatchObject([
+      {
+        message: expect.stringMatching(/If the region of b is down, .*keep this consumer running/),
+      },
+    ]);
+  });
+
   test("delivers and reports if the standby denies the read, while the primary has been up", async () => {
     const { standby, problems, check } = setUp();
     standby.state = "denied";
