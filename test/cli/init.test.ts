@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import recommendedFlags from "aws-cdk-lib/recommended-feature-flags.json" with { type: "json" };
 import { Command } from "commander";
 import { parse } from "jsonc-parser";
 import { describe, expect, test, vi } from "vitest";
@@ -101,6 +102,16 @@ test.for(["network", "service"])("a second init adds nothing to the %s template"
       linesToAdd: [],
     });
 });
+
+test.for(["network", "service"])(
+  "the %s template has every feature flag that the installed CDK recommends",
+  async (name) => {
+    const folder = folderWith({});
+    await init(folder, "--template", name);
+    const { context } = JSON.parse(readFileSync(join(folder, "cdk.json"), "utf8"));
+    expect(context).toEqual(recommendedFlags);
+  },
+);
 
 test("the service template names the packages that an existing package.json lacks", async () => {
   const output = await init(folderWith({ "package.json": "{}" }), "--template", "service");
