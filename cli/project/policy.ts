@@ -20,7 +20,7 @@ interface PolicyFlags extends GrantSelection {
 /** Lets the file load without an account. A policy that contains it is never printed. */
 const unknownAccount = "999999999999";
 /** IAM's default quota of managed policies for one role. */
-const maxPoliciesPerRole = 10;
+const maxPoliciesPerRole = 20;
 
 const examples = `
 Examples:

@@ -121,7 +121,7 @@ function findDestinationProblem(
   const { error } = destinationSchema(createDeclarationValidator(kind)).safeParse(text);
   if (error) return `the destination ${error.issues[0]?.message}`;
   if (kind === "queue" && maxBatchingWindowSeconds && isFifo(toDestination(text)))
-    return "Lambda has no batching window for a FIFO queue: remove maxBatchingWindowSeconds";
+    return "a handler has no batching window for a FIFO queue: remove maxBatchingWindowSeconds";
   if (kind === "queue") return undefined;
   if (isFifo(toDestination(text)))
     return `SNS cannot invoke a function for a FIFO topic: use ${subscriptionScheme}CLIENT_ID:NAME`;

@@ -134,10 +134,14 @@ test.for([
 );
 
 test("--split warns of more policies than a role takes, and is no grant", async () => {
-  const queues = Array.from({ length: 1_000 }, (_, index) => `queue${index}`).join(" ");
-  expect(await runPolicy(`--send ${queues} --split`)).toMatchObject({
+  const split = (length: number) =>
+    runPolicy(`--send ${Array.from({ length }, (_, index) => `queue${index}`).join(" ")} --split`);
+  const fitting = await split(1_000);
+  expect(JSON.parse(fitting.stdout).length).toBeGreaterThan(10);
+  expect(fitting).toMatchObject({ code: 0, stderr: "" });
+  expect(await split(2_000)).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("IAM attaches 10 to a role"),
+    stderr: expect.stringContaining("IAM attaches 20 to a role"),
   });
   expect(await runPolicy("--split")).toMatchObject({ code: 2 });
 });

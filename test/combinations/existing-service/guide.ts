@@ -130,7 +130,7 @@ export function synthesise(source: string, kind: Kind = "standard") {
   const fifo = kind === "FIFO";
   const input = JSON.parse(fifo ? networkFile.replaceAll('orders"', 'orders.fifo"') : networkFile);
   if (fifo) input.defaults.destinationPolicies[0].home = "us";
-  // Lambda has no batching window for a FIFO queue.
+  // addConsumer has no batching window for a FIFO queue.
   const code = fifo
     ? source.replace('"orders"', '"orders.fifo"').replace(/ maxBatchingWindow: .*?,/, "")
     : source;

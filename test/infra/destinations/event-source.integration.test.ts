@@ -123,7 +123,7 @@ test.for<[string, string, object]>([
   ["rows", "whole seconds", { maxBatchingWindow: Duration.millis(500) }],
   ["rows", "must be true or false", { enabled: "false" }],
   ["rows", "run for 310", { maxBatchingWindow: Duration.minutes(5) }],
-  ["rows.fifo", "no batching window for a FIFO queue", short],
+  ["rows.fifo", "addConsumer has no batching window for a FIFO queue", short],
 ])("%s refuses options with: %s", ([name, says, options]) => {
   const { broker, worker } = importBroker();
   expect(() => broker.queue(name).addConsumer(worker, options)).toThrow(says);
