@@ -25,6 +25,7 @@ const manual = {
   "docs/guides/gateway.md": "# Gateway\n\nHow do I run it?",
   "docs/guides/stomp.md": "# STOMP\n\nA protocol.",
   [guide]: "# Upgrading\n\n## From 0.7\n\n> [!TIP]\n> `{{resolve:a}}`\n\n![A](../a.svg)",
+  "docs/earlier-releases.md": "# Earlier steps",
   "docs/a.svg": "<svg/>",
   "dist/reference/README.md": "# API",
   "examples/a/app.ts": "// The example's code",
