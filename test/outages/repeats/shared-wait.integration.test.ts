@@ -5,8 +5,9 @@ import { openNetwork } from "../../../admin/brokers/network.ts";
 import { endPromotion } from "../../../admin/standby/end.ts";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { minuteMs } from "../../support/durations.ts";
-import { keepInCiIf } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
+import { traceEvent } from "../trace.ts";
 import { durable, reversed, startDurableWorld, triangle } from "./durable-world.ts";
 import { createBodies, pair, regions } from "./world.ts";
 
@@ -42,6 +43,32 @@ test("an end merges 25 subscriptions after one wait, and says what it waits for"
   expect(outages?.[0]?.next).toContain("An end has begun, and waits for us to hand over");
   const sides = (await admin.listDurables()).items.map(({ broker }) => broker);
   expect(sides).toEqual(Array(25).fill("eu"));
+  expect(await world.compare()).toEqual(once);
+});
+
+test.runIf(runsReleaseTests).for([
+  { traffic: "quiet", maxMinutes: 10 },
+  { traffic: "busy", maxMinutes: 30 },
+])("an end on a $traffic network takes no longer than the runbook says", async (row) => {
+  const input = {
+    defaults: { topics: ["prices"] },
+    // With a network subscription, the events from `eu` also pass its feed.
+    subscriptions: { billing: { topic: "topic://prices" } },
+    brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
+    links: [{ link: "us <-> eu", standby: "sync" }],
+  };
+  const world = await startDurableWorld({ ...prepareNetwork(input, [], 60), functions: [] });
+  await world.failOver();
+  const stop = row.traffic === "busy" ? world.keepAllBusy() : undefined;
+  const startedAt = Date.now();
+
+  await world.admin.endPromotion(pair);
+
+  const tookMs = Date.now() - startedAt;
+  traceEvent(`runbook: ${row.traffic}: ${Math.round(tookMs / 1_000)} s`);
+  await stop?.();
+  expect(tookMs).toBeLessThan(row.maxMinutes * minuteMs);
+  expect(world.readSides()).toEqual({ us: "absent", eu: "collecting" });
   expect(await world.compare()).toEqual(once);
 });
 

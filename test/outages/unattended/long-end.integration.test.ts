@@ -7,6 +7,7 @@ import { runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startDurableWorld } from "../repeats/durable-world.ts";
 import { regions } from "../repeats/world.ts";
+import { traceEvent } from "../trace.ts";
 import { FailoverFunctions, synthesiseFailovers, waitFor } from "./constructs.ts";
 
 const once = { lost: [], repeated: [] };
@@ -48,6 +49,7 @@ async function startBusyEnd(others: Record<string, { region: string }> = {}) {
 
 test("an automatic end finishes on a busy network, and status says what it waits for", async () => {
   const { admin, functions, stop, hasEnded, readSides, compare } = await startBusyEnd();
+  const repairedAt = Date.now();
 
   await sleep(12 * minuteMs);
   const { failovers = [], outages } = await admin.status();
@@ -55,6 +57,7 @@ test("an automatic end finishes on a busy network, and status says what it waits
   expect(failovers.find(({ to }) => to === "eu")).toMatchObject({ ending: true, waitingFor });
   expect(outages?.[0]?.next).toContain("by itself now. The end waits for older events");
   await waitFor("the end", hasEnded, 48);
+  traceEvent(`runbook: automatic: ${Math.round((Date.now() - repairedAt) / 1_000)} s`);
 
   await stop();
   expect(readSides()).toEqual({ us: "absent", eu: "collecting" });
