@@ -32,8 +32,8 @@ export function createEventSourceMappings({
   onError,
 }: MappingsOptions): EventSourceMappings {
   return {
-    async enable(UUID) {
-      const command = new UpdateEventSourceMappingCommand({ UUID, Enabled: true });
+    async setEnabled(UUID, Enabled) {
+      const command = new UpdateEventSourceMappingCommand({ UUID, Enabled });
       try {
         await lambda.send(command).catch(ignoreNotFound);
         return true;

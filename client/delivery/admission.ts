@@ -14,7 +14,7 @@ import {
 } from "./redelivery.ts";
 import { returnToDemoted } from "./reports.ts";
 import { deadLetterUnacknowledged, isLastChance } from "./retention.ts";
-import { isBeingCarried } from "./waiting-head.ts";
+import { isBeingCarried, isStoppedByMove } from "./waiting-head.ts";
 
 export interface FenceRules extends CheckOptions {
   /**
@@ -69,7 +69,9 @@ export async function applyFence(
 ): Promise<Refusal | undefined> {
   const { context, record, message } = delivery;
   const demotion = await context.standby?.fence.check(message, record, rules);
-  const hold = isBeingCarried(delivery) ? { later: holdDelayMs } : demotion;
+  const isMoving =
+    isBeingCarried(delivery) || (rules.returnsFifo && (await isStoppedByMove(delivery)));
+  const hold = isMoving ? { later: holdDelayMs } : demotion;
   if (!hold) return undefined;
   if ("later" in hold)
     return {

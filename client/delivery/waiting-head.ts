@@ -1,11 +1,16 @@
 // A consumer's part in the move of a FIFO home. core/standby/waiting-heads.ts has the row.
 
-import { waitingRows } from "../../core/broker/state/rows.ts";
+import { ownerRows, waitingRows } from "../../core/broker/state/rows.ts";
 import { findHomedQueue, toQueueKey } from "../../core/config/homes.ts";
 import { maxHomeMoveMs, maxLeftoverMs } from "../../core/config/standby-waits.ts";
 import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
-import { findCarryingMove } from "../../core/standby/promotion/home.ts";
-import { minStoredWaitMs, waitingIdPrefix } from "../../core/standby/waiting-heads.ts";
+import { isLeaseLive } from "../../core/ownership/owner-lease.ts";
+import { findCarryingMove, findRunningMove } from "../../core/standby/promotion/home.ts";
+import {
+  getMovingOwner,
+  minStoredWaitMs,
+  waitingIdPrefix,
+} from "../../core/standby/waiting-heads.ts";
 import { withDeadline } from "../async/waiting.ts";
 import type { Outcome } from "../handling/outcome.ts";
 import type { Delivery } from "./redelivery.ts";
@@ -63,6 +68,23 @@ export async function resumeWait(
 export function isBeingCarried({ context: { watch, config }, message }: Delivery): boolean {
   const queue = findHomedQueue(config, message.destination);
   return queue !== undefined && findCarryingMove(watch.latest, queue)?.from === config.broker;
+}
+
+/**
+ * Whether a move relies on this broker's consumers being stopped. A deployment can enable a function
+ * meanwhile. If that hid a message for long, the old home could decide on an older count, and the
+ * group's later messages would pass it. Makes no call unless a move runs. Never rejects.
+ */
+export async function isStoppedByMove({ context, message }: Delivery): Promise<boolean> {
+  const { watch, config, stateStore } = context;
+  const queue = findHomedQueue(config, message.destination);
+  const move = queue && findRunningMove(watch.latest, queue);
+  if (!queue || move?.from !== config.broker) return false;
+  const read = ownerRows(stateStore, toQueueKey(queue))
+    .read("owner")
+    .catch(() => undefined);
+  const lease = (await withDeadline(read, maxWaitMs, undefined))?.value;
+  return isLeaseLive(lease, Date.now()) && lease.consumer === getMovingOwner(move.decision);
 }
 
 function precedesCarriedMove({ context, message }: Delivery): boolean {

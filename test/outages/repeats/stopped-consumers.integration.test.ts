@@ -86,6 +86,25 @@ describe("a function stays stopped", () => {
     },
   );
 
+  releaseTest.for([
+    ["consuming", 0],
+    ["consuming", 30],
+    ["consuming", 50],
+    ["carrying", 0],
+  ] as const)(
+    "if the command is killed in stage %s, and a deployment enables it %i seconds later",
+    async ([stage, seconds]) => {
+      const world = await startHomes({ depthLag: { depthLagMs: minuteMs } });
+      await world.postpone(2, 30 * minuteMs);
+      (await promoteUntil(world, stage)).kill();
+      await sleep(1_000 * seconds);
+      enableFunction(world);
+      await world.send("waiting0", "eu");
+      await world.expectAllInOrder();
+      expect(listStates(world, "us")).toEqual(["Enabled"]);
+    },
+  );
+
   releaseTest.for([-3, 15])("if the operator's clock is off by %i minutes", async (minutes) => {
     const world = await startHomes();
     const { admin } = await world.connectOperator();

@@ -253,7 +253,7 @@ export function createMemoryPorts(
     },
 
     mappings: {
-      enable: async () => true,
+      setEnabled: async () => true,
       list: async (destinations) => ({
         unreportedSources: [],
         mappings: mappings.flatMap(({ queueArn, state }) =>

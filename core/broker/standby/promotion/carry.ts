@@ -18,6 +18,7 @@ import {
   type Waited,
   withMove,
 } from "./move-steps.ts";
+import { disableFunctionsAgain } from "./stopped-consumers.ts";
 
 /**
  * Other traffic can keep a count above zero, so a stage gives up after this many, a minute apart.
@@ -90,11 +91,14 @@ async function sendQueues(check: Check): Promise<void> {
 async function countQueues(check: Check): Promise<void> {
   const { ports, move, queues } = check;
   const counts = (move.counts ?? 0) + 1;
+  let isEmpty = true;
   for (const queue of counts < maxCounts ? queues : []) {
     const drain = await drainRows(ports.stateStore).read(toQueueKey(queue));
-    if (!(await isEmptied(ports, queue, drain?.value.carry)))
-      return advance(check, { stage: "carrying", counts });
+    if (await isEmptied(ports, queue, drain?.value.carry)) continue;
+    isEmpty = false;
+    await disableFunctionsAgain(ports, toQueueKey(queue));
   }
+  if (!isEmpty) return advance(check, { stage: "carrying", counts });
   await advance(check, { stage: "carried", counts: 0 });
 }
 

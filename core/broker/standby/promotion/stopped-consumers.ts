@@ -95,6 +95,19 @@ export async function isAbandoned(
   return false;
 }
 
+/**
+ * Disables the mappings that a move has recorded for a queue. A deployment may have enabled one
+ * since the command was killed, and its function would keep hiding messages from the drains.
+ */
+export async function disableFunctionsAgain(
+  { stateStore, mappings }: Ports,
+  destination: string,
+): Promise<void> {
+  for (const source of (await disabledSourcesRow(stateStore).read())?.value.eventSources ?? [])
+    if (source.movedAt !== undefined && source.destination === destination)
+      await mappings.setEnabled(source.uuid, false);
+}
+
 /** Lets a queue's workers poll again, if a move holds its lease. */
 export async function releaseLease(stateStore: StateStore, destination: string): Promise<void> {
   const rows = ownerRows(stateStore, destination);
@@ -138,8 +151,8 @@ async function enableFunctions(
     const isRecent = now < movedAt + maxStoppingMs;
     if (isRecent && keepsConsumersStopped(broker, destination)) continue;
     if (await mustStayStopped(stateStore, broker, destination, now)) continue;
-    if ((await pauseRows(stateStore).read(destination)) || !(await mappings.enable(uuid))) continue;
-    if (isRecent) continue;
+    if (await pauseRows(stateStore).read(destination)) continue;
+    if (!(await mappings.setEnabled(uuid, true)) || isRecent) continue;
     await row.update(maxWriteAttempts, (stored) => {
       const eventSources = stored?.eventSources ?? [];
       return {
