@@ -79,8 +79,8 @@ export function listMissingCopies(
 
 function describeConsumption(wasTried: boolean, { kind }: Destination): HistoryGap {
   const success = wasTried
-    ? "A success leaves no record, so a consumer may have handled it since. A gateway or sidecar " +
-      "counts a failure in advance, so its last one may be a success."
+    ? "A success leaves no record, so a consumer may have handled it since. If you use a gateway " +
+      "or sidecar, the last failure may be a success, because those count it in advance."
     : "No failed or postponed delivery was found. A success leaves no record, so it is unknown " +
       "whether a consumer has received or handled it.";
   const subscriber = kind === "topic" ? " for a non-durable subscriber," : "";

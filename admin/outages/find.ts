@@ -41,6 +41,8 @@ export interface OutageStandby {
   readonly failover: FailoverStatus | undefined;
   /** The durable subscriptions that an end is moving to the standby. */
   readonly merging?: readonly string[];
+  /** An end waits only for its homes to move. */
+  readonly isMovingHomes?: boolean;
 }
 
 interface Readings {
@@ -90,6 +92,9 @@ function findOutage(pair: StandbyStatus, readings: Readings): Outage | undefined
     merging: promotion?.planned
       ? []
       : (findReport(readings.reports, primary)?.detachedDurables ?? []),
+    isMovingHomes: (report?.deferred ?? []).some(
+      ({ from, isEnded }) => isEnded && from === primary,
+    ),
   };
   const isDemoted = promotion?.from === primary;
   let state = getState(primary, readings);

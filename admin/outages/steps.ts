@@ -16,17 +16,22 @@ import { isTestDestination } from "../standby/test-destinations.ts";
 import type { BrokerPair } from "../types/standby.ts";
 import type { OutageStep } from "../types/status.ts";
 
-/** Calls only the standby's region, unless the primary has returned. */
+/** What `promote --end` has done. */
+export interface Ending {
+  readonly hasMovedHomes: boolean;
+}
+
+/** Calls only the standby's region, except after an end. */
 export function readOutageSteps(
   network: AdminNetwork,
   { from, to }: BrokerPair,
-  hasReturned = false,
+  end?: Ending,
 ): Promise<OutageStep[]> {
   async function read(): Promise<OutageStep[]> {
     const unmeasured = { queues: [], unrouted: 0, consumers: [] };
     const standby = await readStandbyReport(await network.open(to), unmeasured);
-    const primary = hasReturned ? await network.open(from) : undefined;
-    return listOutageSteps(from, standby, primary?.config);
+    const primary = end ? await network.open(from) : undefined;
+    return listOutageSteps(from, standby, primary?.config, end);
   }
   return withTimeout(read(), network.timeoutMs, to);
 }
@@ -36,6 +41,7 @@ export function listOutageSteps(
   from: string,
   standby: StandbyReport,
   primary: BrokerConfig | undefined,
+  end?: Ending,
 ): OutageStep[] {
   const to = standby.config.broker;
   const { fifo, homeless, plain, counted } = findSubjects(from, standby, primary);
@@ -82,7 +88,7 @@ export function listOutageSteps(
     ],
     [
       "after-end",
-      fifo,
+      end?.hasMovedHomes ? fifo : homeless,
       (names) =>
         `Stop each producer of ${names} at ${to} before you start it at ${from}, to keep the order.`,
     ],

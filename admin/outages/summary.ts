@@ -138,7 +138,7 @@ function adviseOnPromotion(
 function adviseOnEnd(
   primary: string,
   isDown: boolean,
-  { broker, failover, merging = [] }: OutageStandby,
+  { broker, failover, merging = [], isMovingHomes }: OutageStandby,
 ): Advice {
   const wait = failover?.waitingFor ? ` The end waits for ${failover.waitingFor}.` : "";
   const stay = isDown ? `Move your producers to ${broker}.` : `Keep your producers at ${broker}.`;
@@ -155,17 +155,21 @@ function adviseOnEnd(
       command: ["doctor"],
     };
   const command = ["promote", "--end", "--from", primary, "--to", broker];
-  if (merging.length > 0 && !isDown)
+  const awaited = isMovingHomes
+    ? `the homes of FIFO queues to move to ${primary}`
+    : merging.length > 0 && `${primary} to hand over ${formatNames(merging)}`;
+  if (awaited && !isDown)
     return {
-      next: `An end has begun, and waits for ${primary} to hand over ${formatNames(merging)}.`,
+      next: `An end has begun, and waits for ${awaited}.`,
       action: `${stay} If its command has stopped, repeat it.`,
       command,
     };
+  // The first waits of an operator's end leave no record.
   return {
     next: `Broker ${broker} delivers the protected messages of ${primary} until you end the promotion.`,
     action: isDown
       ? `${stay} End the promotion when ${primary} returns.`
-      : "End the promotion when you are ready.",
+      : "Unless an end is already running, end the promotion when you are ready.",
     command,
   };
 }

@@ -192,11 +192,11 @@ function listSendFaults(
 function listHandlerErrors(
   { failures = [], consumers }: ConnectionRecord,
   destination: Destination,
-): string[] {
+): NonNullable<BrokerFacts["handlerErrors"]> {
   return failures
     .filter((failure) => failure.destination === toDestinationKey(destination))
     .filter((failure) => consumers.some(({ id }) => id === failure.consumer))
-    .map(({ error }) => error);
+    .map(({ messageId, error }) => ({ messageId, error }));
 }
 
 /** Describes a broker as it would be just after its first deployment. */

@@ -67,13 +67,13 @@ export function explainFailingHandlers(
   { message, brokers }: FlowQuestion,
   to: BrokerId,
 ): FlowCause[] {
-  const [error] = brokers.get(to)?.handlerErrors ?? [];
-  if (error === undefined) return [];
+  const [failure] = brokers.get(to)?.handlerErrors ?? [];
+  if (!failure) return [];
   return [
     createNote(
       "handler-failing",
       to,
-      `A handler at ${to} keeps failing (${error}).`,
+      `A handler at ${to} keeps failing on message ${failure.messageId} (${failure.error}).`,
       "Fix the handler, or limit its retries with a redeliveryPolicy.",
       ["consumers", toDestinationKey(message.destination), "--broker", to],
     ),

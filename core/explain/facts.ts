@@ -55,7 +55,7 @@ export interface BrokerFacts {
   /** Absent for a broker that is not running. */
   readonly holdFacts?: HoldFacts;
   /** The errors of handlers that keep failing on the destination's messages. */
-  readonly handlerErrors?: readonly string[];
+  readonly handlerErrors?: readonly { readonly messageId: string; readonly error: string }[];
   /** Set if a consumer there has worked on one message for a long time. */
   readonly stall?: FlowCause | undefined;
   /** The lasting failures of sends to the destination, or to the queue of one of its subscribers. */

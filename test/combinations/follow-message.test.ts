@@ -71,7 +71,7 @@ test("tells a failing job from a delivered one, by its id or its deduplicationId
     .flatMap(({ findings }) => findings)
     .find(({ attempts }) => attempts);
   expect(Math.abs(Number(tried?.at) - lastTriedAt)).toBeLessThan(2_000);
-  expect(tried?.message).toMatch(/^Tried at least 3 times, .*2 failed .*, 1 postponed/);
+  expect(tried?.message).toMatch(/^Tried at least 3 times, .*2 failed, 1 postponed/);
   expect(history.unknown[0]?.message).toMatch(/may have handled it since.*after a redrive/);
   expect(summarize(await ask(direct))).toContain("us tried 1/0/1");
   expect(summarize(await ask(uuid))).toEqual(["us routed"]);

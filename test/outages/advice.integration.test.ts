@@ -122,7 +122,7 @@ const cases: readonly Case[] = [
   },
   {
     command: "promote --end",
-    problem: /End the promotion when you are ready/,
+    problem: /end the promotion when you are ready/,
     network: protectedNetwork,
     arrange: ({ promoteAndRestore }) => promoteAndRestore(),
   },

@@ -10,7 +10,7 @@ import { endpoints } from "../support/virtual-aws/sdk.ts";
 
 const pair = ["--from", "us", "--to", "eu"];
 const stepLine =
-  /(Before you move|Until the promotion ends|As soon as us|Now that us|After the promotion|To move it back).*/g;
+  /(Before you move|Until the promotion ends|As soon as us|Now that us|After the promotion|To move it back|Ctrl-C does not stop the move).*/g;
 
 function toFunction(broker: string, queue: string, countsFailures = true): CheckedHandler {
   return aFunction(broker, `${broker}-${queue.replace(".", "-")}`, queue, { countsFailures });
@@ -115,11 +115,16 @@ test("prints each step that a network needs before it is due", async () => {
     ),
     end: match(
       /spanmq durable move app:daily --from eu --to us/,
+      /Ctrl-C does not stop the move.* Repeat this command .* spanmq status/,
       /Start any consumer or bridge of queue:\/\/counted.fifo, queue:\/\/done, queue:\/\/exports/,
       /Enable any function on queue:\/\/counted.fifo that/,
       /Stop each producer of .*counted.fifo, queue:\/\/homed.fifo, .*ledger.fifo, .* at eu/,
     ),
   });
+  // A second end moves no home.
+  expect((await world.run("promote", "--end", ...pair)).stderr).toContain(
+    "Stop each producer of topic://ledger.fifo at eu",
+  );
   // Without the endpoint, a command from a local rehearsal would reach AWS.
   const commands =
     Object.values(printed)

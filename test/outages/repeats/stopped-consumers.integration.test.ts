@@ -203,3 +203,26 @@ releaseTest.for([
     expect(status.homes).toMatchObject([{ home }]);
   },
 );
+
+releaseTest(
+  "status says that an end is moving the homes, and why names a waiting message",
+  async () => {
+    const world = await startHomes({ consumer: "worker" });
+    const { admin } = await world.connectOperator();
+    await admin.promote(planned);
+    world.poisoned.add("stuck");
+    await world.send("stuck", "eu");
+    await sleep(2 * minuteMs);
+    const { routes } = await admin.why({ destination: queue, from: "eu" });
+    expect(routes.flatMap(({ causes }) => causes.map(({ message }) => message))).toContainEqual(
+      expect.stringMatching(/keeps failing on message \S+ .* later messages of that group wait/),
+    );
+
+    const ending = admin.endPromotion({ from: "us", to: "eu" });
+    await sleep(minuteMs);
+    expect((await admin.status()).outages).toMatchObject([
+      { next: "An end has begun, and waits for the homes of FIFO queues to move to us." },
+    ]);
+    await ending;
+  },
+);
