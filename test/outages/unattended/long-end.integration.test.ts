@@ -7,7 +7,6 @@ import { runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { startDurableWorld } from "../repeats/durable-world.ts";
 import { regions } from "../repeats/world.ts";
-import { traceEvent } from "../trace.ts";
 import { FailoverFunctions, synthesiseFailovers, waitFor } from "./constructs.ts";
 
 const once = { lost: [], repeated: [] };
@@ -57,7 +56,9 @@ test("an automatic end finishes on a busy network, and status says what it waits
   expect(failovers.find(({ to }) => to === "eu")).toMatchObject({ ending: true, waitingFor });
   expect(outages?.[0]?.next).toContain("by itself now. The end waits for older events");
   await waitFor("the end", hasEnded, 48);
-  traceEvent(`runbook: automatic: ${Math.round((Date.now() - repairedAt) / 1_000)} s`);
+  // For docs/reference/performance.md. A trace would end among the captured metrics.
+  const minutes = Math.round((Date.now() - repairedAt) / minuteMs);
+  if (runsReleaseTests) process.stderr.write(`runbook: automatic: ${minutes} minutes\n`);
 
   await stop();
   expect(readSides()).toEqual({ us: "absent", eu: "collecting" });
