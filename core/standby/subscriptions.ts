@@ -147,12 +147,19 @@ export function getSubscriptionStay(stay: StayName, tag: string): StayName {
 
 /** Returns a stay's name without a subscription's tag. */
 export function getEventStay(stay: StayName): StayName {
-  return stay.split(".", 2).join(".");
+  return stay.slice(0, findDot(stay, findDot(stay, 0) + 1));
 }
 
 /** Returns the tag of the only subscription that a stay belongs to, if it has one. */
 export function findStayTag(stay: StayName): string | undefined {
-  return stay.split(".")[2];
+  const start = getEventStay(stay).length + 1;
+  return start > stay.length ? undefined : stay.slice(start, findDot(stay, start));
+}
+
+/** Returns the end of a name's part. A scan tests every stay, and `split` is several times slower. */
+function findDot(stay: StayName, from: number): number {
+  const at = stay.indexOf(".", from);
+  return at < 0 ? stay.length : at;
 }
 
 /** Keeps, for each subscription's tag, the timestamp of the oldest message that has a receipt. */
