@@ -14,6 +14,8 @@ import type { Recovery, Topic } from "./topics.ts";
 
 /** A subscriber that is further behind would hold up the recent events of the later topics. */
 const maxEarlyOldPages = 32;
+/** Scheduled events change many old pages. An up-to-date subscriber lacks events only in the latest. */
+const maxEarlyChangedPages = 10;
 const noPages: PageRange = { ...allPages, pages: [] };
 
 /** Reads every page in which a subscription may lack an event, however old it is. */
@@ -61,7 +63,7 @@ export function planEarlyPass(job: PromoteJob): TopicPass {
     },
     countsOnlySent: true,
     isEarly: true,
-    selectPages: (topic) => selectRecentPages(job, topic, maxEarlyOldPages),
+    selectPages: (topic) => selectRecentPages(job, topic, { isEarly: true }),
   };
 }
 
@@ -82,12 +84,13 @@ export function planRecentPass(job: PromoteJob): TopicPass {
  * primary may have failed long ago. The newest page comes first, because the fold may just have stored
  * a day of them. A FIFO topic is left out, because its recent copies would overtake older ones.
  *
- * @param maxOldPages It adds the older pages that the survey names, unless they are more than this.
+ * @param options.isEarly It adds the older pages that the survey names, if they are few. Of the other
+ * older pages, it keeps only those that changed last.
  */
 async function selectRecentPages(
   { context }: PromoteJob,
   topic: Topic,
-  maxOldPages = 0,
+  { isEarly = false } = {},
 ): Promise<ScanRange> {
   if (isFifoName(topic.destination)) return noPages;
   const survey = await readSurvey(context, topic);
@@ -95,13 +98,16 @@ async function selectRecentPages(
   const named = new Set([...survey.lacking, ...survey.unread]);
   const copied = topic.index?.recentPages ?? [];
   const newestAt = copied.reduce((newest, { at }) => Math.max(newest, at), 0);
+  const since = newestAt - recentPassMs;
   const recent = copied
-    .filter(
-      ({ page, at }) => at >= newestAt - recentPassMs && (at > unsurveyedAt || named.has(page)),
-    )
+    .filter(({ page, at }) => at >= since && (at > unsurveyedAt || named.has(page)))
+    .sort((a, b) => b.at - a.at || b.page - a.page)
     .map(({ page }) => page);
-  const old = [...new Set(survey.lacking).difference(new Set(recent))];
-  const pages = old.length <= maxOldPages ? [...recent, ...old] : recent;
+  if (!isEarly) return { ...allPages, pages: recent, isNewestFirst: true };
+  const changed = recent.filter((page) => page < getPageNumber(since) && !named.has(page));
+  const likely = new Set(recent).difference(new Set(changed.slice(maxEarlyChangedPages)));
+  const old = new Set(survey.lacking).difference(likely);
+  const pages = [...likely, ...(old.size <= maxEarlyOldPages ? old : [])];
   return { ...allPages, pages, isNewestFirst: true };
 }
 

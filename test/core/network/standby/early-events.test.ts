@@ -1,7 +1,12 @@
 // Subscriptions and queues do not wait for each other, nor for waits that only late events need.
 
 import { describe, expect, it } from "vitest";
-import { controlPatienceMs } from "../../../../core/config/standby-waits.ts";
+import {
+  controlPatienceMs,
+  getWaits,
+  maxWorkInWaitMs,
+} from "../../../../core/config/standby-waits.ts";
+import { awsDepthLagMs } from "../../../../core/config/timing.ts";
 import { hourMs, minuteMs } from "../../../support/durations.ts";
 import { bodies } from "../../../support/simulator/network.ts";
 import { interceptCalls } from "../../../support/simulator/standby.ts";
@@ -32,6 +37,69 @@ describe("while a promotion waits for dispatch, a subscription", () => {
     expect(await job.read()).toMatchObject({ phase: "sending", subscriptions: [{ sent: 2 }] });
     expect((await job.wait()).subscriptions).toMatchObject([{ total: 2, sent: 2 }]);
     expect((await net.visit("eu")).toSorted()).toEqual(["old", "recent"]);
+  });
+
+  it("gets the events of the ten old pages that changed last, and the others later", async () => {
+    const net = await start();
+    await net.visit("us");
+    const sent: string[] = [];
+    net.broker("eu").retained.journals.invocation = (ports) =>
+      interceptCalls(ports, async (name, call, args) => {
+        if (name === "objects.write" && String(args[0]).includes("/surveys/")) return undefined;
+        if (name === "queues.send") sent.push(...(JSON.stringify(args).match(/\bm-\d+/g) ?? []));
+        return call();
+      });
+    const producer = net.connect("us");
+    const events = bodies("m", 12);
+    // The two newest pages change three minutes before the others.
+    for (const [minute, text] of events.entries()) {
+      await producer.send(prices, text, { delayMs: ((minute < 10 ? 30 : 27) - minute) * minuteMs });
+      await net.run(minuteMs);
+    }
+    await net.run(20 * minuteMs);
+    net.lose();
+
+    const job = await promoteUntilWait(net);
+
+    expect(sent.toSorted()).toEqual(events.slice(0, 10).toSorted());
+    await job.wait();
+    expect((await net.visit("eu")).toSorted()).toEqual(events.toSorted());
+  });
+
+  it("gets a long step only after the last FIFO copies, and it ends with the wait", async () => {
+    const net = await start();
+    await net.visit("us");
+    const events = bodies("m", 30);
+    const sendMs = 3_000;
+    for (const text of events) {
+      await net.publish([text]);
+      await net.run(minuteMs);
+    }
+    net.lose();
+    const steps: number[] = [];
+    // A simulated step takes no time, so each send puts the standby's clock forward.
+    let spentMs = 0;
+    net.broker("eu").retained.journals.invocation = (ports, work) => {
+      const clock = () => ports.clock() + spentMs;
+      if (work === "task") steps.push(clock());
+      return interceptCalls({ ...ports, clock }, (name, call, args) => {
+        if (name === "queues.send" && /\bm-\d/.test(JSON.stringify(args))) spentMs += sendMs;
+        return call();
+      });
+    };
+
+    const job = await promoteUntilWait(net);
+    const { appliedAt = 0, wait } = (await job.read())?.state ?? {};
+    await job.wait();
+
+    const shortMs = maxWorkInWaitMs + sendMs + 1_000;
+    const { lastFifoCopiesMs, countLagMs } = getWaits({ depthLagMs: awsDepthLagMs });
+    const long = steps.findIndex((at, index) => Number(steps[index + 1]) - at > shortMs);
+    const waitEnd = Number(wait?.since) + countLagMs;
+    expect(steps[long]).toBeGreaterThanOrEqual(appliedAt + lastFifoCopiesMs);
+    expect(steps[long + 1]).toBeGreaterThanOrEqual(waitEnd);
+    expect(steps[long + 1]).toBeLessThanOrEqual(waitEnd + sendMs + 1_000);
+    expect((await net.visit("eu")).toSorted()).toEqual(events.toSorted());
   });
 
   it("gets no event of a FIFO topic, because an older one may follow", async () => {
