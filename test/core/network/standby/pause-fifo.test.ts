@@ -205,8 +205,8 @@ describe("a producer that moves to the standby during a partition", () => {
       const [stranded, moved] = [sent.slice(0, movesAt), sent.slice(movesAt)];
       for (const part of [stranded, moved])
         expect(paused.bodies().filter((text) => part.includes(text))).toEqual(part);
-      const overtaken = paused.received.filter((_, at) => stranded.includes(paused.bodies()[at]));
-      expect(overtaken.map(({ message }) => message.recovery)).toEqual(stranded.map(() => "late"));
+      const overtaken = stranded.map((text) => paused.received[paused.bodies().indexOf(text)]);
+      expect(overtaken).toMatchObject(stranded.map(() => ({ message: { recovery: "late" } })));
     },
   );
 });
