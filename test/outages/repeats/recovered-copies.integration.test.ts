@@ -6,6 +6,7 @@ import { onFirstUse } from "../../../core/on-first-use.ts";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { minuteMs } from "../../support/durations.ts";
 import { keepInCiIf } from "../../support/release-only.ts";
+import { createAwsError } from "../../support/virtual-aws/messaging.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { durable, reversed } from "./durable-world.ts";
 import { type Broker, createBodies, pair, regions, startWorld } from "./world.ts";
@@ -78,6 +79,41 @@ test.for(["prices", "steps.fifo"])(
 
     await world.consume("us");
     world.expectEachOnce();
+  },
+);
+
+test.for([
+  { topic: "prices", fault: "refuses" },
+  { topic: "steps.fifo", fault: "refuses" },
+  { topic: "prices", fault: "hangs" },
+])(
+  "recovered events of $topic survive a second loss if the queue of pending copies $fault at first",
+  async ({ topic, fault }, { skip }) => {
+    keepInCiIf(topic === "prices" && fault === "refuses", skip);
+    const world = await start(topic, 8);
+    let failsUntil: number | undefined;
+    world.aws.interfere(({ operation, input, region }) => {
+      if (region !== regions.eu || !operation.startsWith("SendMessage")) return undefined;
+      if (!/pending/.test(input.QueueUrl) || !JSON.stringify(input).includes("event 000"))
+        return undefined;
+      failsUntil ??= Date.now() + minuteMs;
+      if (Date.now() >= failsUntil) return undefined;
+      return fault === "hangs"
+        ? "hangs"
+        : Promise.reject(createAwsError("RequestThrottled", "refused"));
+    });
+
+    const { sent, warning } = await world.lose(pair);
+
+    expect(failsUntil).toBeDefined();
+    await world.consume("eu", { limit: 3 });
+    world.aws.restore(regions.us);
+    await sleep(3 * minuteMs);
+    await world.admin.endPromotion(pair);
+    await world.lose(reversed);
+    await world.consume("us");
+    world.expectEachOnce();
+    expect([sent, warning]).toEqual([8, undefined]);
   },
 );
 

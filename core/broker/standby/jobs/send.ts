@@ -33,8 +33,6 @@ export interface SendReport {
   readonly failures: string[];
   /** Set if the queue did not accept a message that can be sent again. */
   error?: Error;
-  /** Says why a subscription's messages have no copy at this broker's standby. */
-  warning?: string;
 }
 
 interface Outgoing {
@@ -87,7 +85,8 @@ export async function sendCopies(
 
 /**
  * Sends copies straight to the queue of a durable subscription, so no other subscriber gets them.
- * This broker's standby gets them too, unless a move is about to take them away.
+ * They are first copied for this broker's standby, unless a move is about to take them away. If that
+ * fails, it throws before it has sent any, so that a retry repeats none.
  */
 export async function sendToSubscription(
   context: StandbyContext,
@@ -109,11 +108,8 @@ export async function sendToSubscription(
     message && !isEnding ? { ...message, ...(position && { position }) } : [],
   );
   const target = { queue: own.clientQueue(queue), ...(isDeclared && { wrap }) };
-  const [report, warning] = await Promise.all([
-    sendCopies(context, { kind: "subscription", ...target }, local),
-    copyRecovered(context, queue, events),
-  ]);
-  return { ...report, ...(warning && { warning }) };
+  await copyRecovered(context, queue, events);
+  return sendCopies(context, { kind: "subscription", ...target }, local);
 }
 
 function sign(
