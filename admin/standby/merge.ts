@@ -104,7 +104,7 @@ async function readFirstPromotionTime([primary, standby]: Pair): Promise<number>
   return Math.min(...jobs.map(({ startedAt }) => startedAt));
 }
 
-/** A merge does not record the messages that it moves, so a late pass would send them again. */
+/** A merge records a message only after it has moved it, so a late pass could send it too. */
 async function stopLatePasses(standby: AdminBroker, primary: string): Promise<void> {
   const rows = jobRows(standby.stateStore);
   for (const row of await rows.list()) {

@@ -1,6 +1,6 @@
 import { sha256 } from "../../aws/crypto/keys.ts";
 import { SpanMqError, waitUntil } from "../../client/internal.ts";
-import { getDeduplicationId } from "../../core/delivery/claim-keys.ts";
+import { getDeduplicationId, getRecordedKey } from "../../core/delivery/claim-keys.ts";
 import { toDestination } from "../../core/destination/destination.ts";
 import { isFifoName } from "../../core/destination/fifo.ts";
 import { readHeaderDestination } from "../../core/message/decode/decode.ts";
@@ -112,6 +112,7 @@ async function moveBatch(
   sentBefore: number,
 ): Promise<number> {
   const sent: ScannedRecord[] = [];
+  const originals: Message[] = [];
   const events: Message[] = [];
   const skipped: ScannedRecord[] = [];
   const problems: DeliveryProblem[] = [];
@@ -130,6 +131,7 @@ async function moveBatch(
           : { why: "it cannot be decoded" };
         if ("event" in result) {
           sent.push(record);
+          originals.push(message as Message);
           events.push(withPosition(source, result.event, record));
           continue;
         }
@@ -142,12 +144,25 @@ async function moveBatch(
     }),
   );
   await target.copies.send(getSubscriptionQueue(target.subscription.consumer), events);
-  await requireUnchanged(source, target);
+  await Promise.all([recordDeliveries(target, originals), requireUnchanged(source, target)]);
   if ((await scan.delete([...sent, ...skipped])).length > 0)
     problems.push({ why: "moved messages were not deleted, so they will be moved again" });
   const problem = problems.find(({ isOutage }) => isOutage) ?? problems[0];
   if (problem) throw await createUnfinishedMoveError(source, problem);
   return sent.length;
+}
+
+/**
+ * The source's standby keeps its copies of moved events. If that is the target, these records stop
+ * its promotion from sending them again. A failed write only risks that repeat.
+ */
+async function recordDeliveries(
+  { broker, subscription: { consumer, madeAt }, hasHad }: Target,
+  messages: readonly Message[],
+): Promise<void> {
+  if (!hasHad) return;
+  const side = { queue: getSubscriptionQueue(consumer), madeAt };
+  await broker.settleClaims(messages.map((message) => getRecordedKey(side, message, sha256)));
 }
 
 /**

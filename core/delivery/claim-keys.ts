@@ -82,7 +82,7 @@ export function getFirstSendKey(id: Message["id"]): ClaimKey {
   return `first|${id}`;
 }
 
-/** Returns the key of a delivery to a durable subscription, by the feed or by a promotion. */
+/** Returns the key of a delivery to a durable subscription, by the feed, a promotion or a move. */
 export function getRecordedKey(
   { queue, madeAt }: { readonly queue: string; readonly madeAt: number },
   message: Pick<Message, "id" | "burial" | "destination">,

@@ -6,6 +6,7 @@ import { getMovePermission, listMovableQueues } from "./homes.ts";
 import {
   getMappingTagsPermission,
   getMappingUpdatePermissions,
+  getMoveRecordPermission,
   getStateReadPermission,
 } from "./operators.ts";
 import {
@@ -83,6 +84,7 @@ function getMergePermissions(from: LocalAddresses, to: LocalAddresses): Permissi
     allowSends(...journals.map(({ queueArn }) => queueArn), to.queueArn(to.pendingCopiesQueue)),
     { actions: keyActions, resources: journals.flatMap(({ keyArns }) => keyArns) },
     { actions: ["dynamodb:GetItem"], resources: [to.tableArn(to.auditTable)] },
+    getMoveRecordPermission(to),
     { actions: ["s3:GetObject"], resources: [from, to].flatMap(listBodies) },
     { actions: ["s3:PutObject"], resources: [from, to].flatMap(listBodies) },
   ];

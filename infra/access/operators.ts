@@ -72,6 +72,15 @@ export function getReadOnlyPermissions(topology: Topology): Permission[] {
   ];
 }
 
+/** Lets a move record the events that it has sent to a durable subscription. */
+export function getMoveRecordPermission({ tableArn, auditTable }: Topology["local"]): Permission {
+  return {
+    actions: ["dynamodb:BatchWriteItem"],
+    resources: [tableArn(auditTable)],
+    conditions: restrictToPartitions("recovered|*"),
+  };
+}
+
 /** Allows the whole admin API, and the client calls of the CLI. */
 export function getOperatorPermissions(topology: Topology): Permission[] {
   const { local, config } = topology;
@@ -115,6 +124,7 @@ export function getOperatorPermissions(topology: Topology): Permission[] {
       resources: [local.tableArn(local.auditTable)],
       conditions: restrictToPartitions("deliveries|*"),
     },
+    getMoveRecordPermission(local),
     {
       actions: ["dynamodb:PutItem"],
       resources: [local.tableArn(local.stateTable)],

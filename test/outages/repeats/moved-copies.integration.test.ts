@@ -52,6 +52,21 @@ test("a promotion repeats no moved event that has been handled", async () => {
   expect(await world.compare()).toEqual(once);
 });
 
+test("a promotion repeats no moved event if the source is lost before the move has deleted it", async () => {
+  const world = await startWithBacklog();
+  const interruption = new AbortController();
+  const onProgress = ({ moved }: { moved: number }) => moved === 6 && interruption.abort();
+  await sleep(minuteMs);
+  const { signal } = interruption;
+  await expect(world.admin.moveDurable({ ...back, signal, onProgress })).rejects.toThrow();
+
+  world.aws.fail(regions.eu, "error");
+  await world.admin.promote(reversed);
+  await world.moveSubscriber("us");
+
+  expect(await world.compare()).toEqual(once);
+});
+
 test("a promotion repeats no handled event that reached the move's source over a link", async () => {
   const world = await startDurableWorld(triangle());
   await world.moveSubscriber();
