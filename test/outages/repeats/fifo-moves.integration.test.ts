@@ -107,3 +107,17 @@ test("a move warns of an event that is published after its check", async () => {
 
   expect((await moving).warning).toContain("can be ahead of older ones");
 });
+
+test("an event keeps its place if it is published once the move has sent the backlog", async () => {
+  const world = await start();
+  const sent = Promise.withResolvers<void>();
+  const onProgress = ({ moved }: { moved: number }) => moved === 3 && sent.resolve();
+
+  const moving = world.admin.moveDurable({ ...reversed, ...durable, onProgress });
+  await sent.promise;
+  await world.publish();
+  await moving;
+
+  await world.consume("us");
+  expect(world.handled).toEqual(world.published);
+});
