@@ -261,6 +261,40 @@ test.for([
 });
 
 test.for([
+  ["can repeat if it waits while both brokers are promoted", 500, "late", false],
+  ["does not repeat if it is sent afterwards", 610, "late", true],
+  ["does not repeat without a recovery", 500, undefined, true],
+] as const)("a message at the broker whose promotion stays %s", ([, sentAt, recovery, isBroken]) => {
+  const history = createFailover();
+  history.states.promoted.us.push({ from: 50, to: 600 });
+  const runs: Parameters<typeof add>[1] = [
+    ["eu", 620],
+    ["eu", 640, recovery],
+  ];
+  add(history, runs, { broker: "eu", sentAt, dueAt: sentAt });
+  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+});
+
+test.for([
+  ["can repeat an event after that end", [1_000], true, false],
+  ["repeats none if the end begins later", [1_060], true, true],
+  ["repeats none if the end is attempted again", [1_000, 1_150], true, true],
+  ["repeats none if nothing has failed", [1_000], false, true],
+] as const)("a subscriber that moves during an end %s", ([, starts, hasFailed, isBroken]) => {
+  const history = createFailover();
+  if (hasFailed)
+    history.faults.push({ kind: "outage", broker: "us", mode: "error", from: 1_049, to: 1_100 });
+  history.subscribed.eu.push({ from: 1_050, to: 1_200 });
+  history.endAttempts.eu.push(...starts.map((from) => ({ from, to: from + 100 })));
+  const runs: Parameters<typeof add>[1] = [
+    ["eu", 1_120],
+    ["us", 1_300],
+  ];
+  add(history, runs, { flow: "reports", sentAt: 1_120, dueAt: 1_120 });
+  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+});
+
+test.for([
   ["can repeat an event from between its runs", 1_500, true, false],
   ["repeats none from before its first run", 1_290, true, true],
   ["repeats none from after the second's first minute", 1_670, true, true],

@@ -19,16 +19,21 @@ const moveRetrySeconds = 30;
 /**
  * The process with the durable subscription, and the person who follows subscriptions.md, "When a
  * region fails". They start it at the standby that has replaced its failed broker, and at `us`
- * whenever that is promoted. After an end, they stop it at `eu`, move the subscription, and start it
- * at `us`. It stays there in a rehearsal or a partition, and is offline while its consumers stall.
+ * whenever that is promoted. After an end, they stop it at `eu`, and move the subscription. Two busy
+ * feeds make that take ten minutes, so they start it at `us` as soon as the move reports progress. It
+ * stays there in a rehearsal or a partition, unless a promotion that has not ended brought it there.
+ * It is offline while its consumers stall.
  */
 export class DurableSubscriber {
   readonly #history: History;
   readonly #connect: (broker: Broker) => Promise<Client>;
   readonly #createHandler: (broker: Broker) => Handler;
-  readonly #moveBack: () => Promise<void>;
+  readonly #moveBack: (onProgress: () => void) => Promise<void>;
   /** Undefined while it is stopped for the move. */
   #broker: Broker | undefined = "us";
+  #needsMove = false;
+  /** It has followed a promotion since the last end, and so follows each further one. */
+  #isFollowing = false;
   #moveAt = 0;
   #session: Session | undefined;
   #retryAt = -Infinity;
@@ -37,7 +42,7 @@ export class DurableSubscriber {
     history: History,
     connect: (broker: Broker) => Promise<Client>,
     createHandler: (broker: Broker) => Handler,
-    moveBack: () => Promise<void>,
+    moveBack: (onProgress: () => void) => Promise<void>,
   ) {
     this.#moveBack = moveBack;
     this.#history = history;
@@ -46,7 +51,7 @@ export class DurableSubscriber {
   }
 
   get isAway(): boolean {
-    return this.#broker !== "us";
+    return this.#broker !== "us" || this.#needsMove;
   }
 
   /** Starts, moves or stops the process. Call it every second. */
@@ -60,7 +65,7 @@ export class DurableSubscriber {
       this.#retryAt = now + retrySeconds;
       void this.#start(wanted);
     }
-    if (!wanted && now >= this.#moveAt) void this.#move(now);
+    if (this.#needsMove && now >= this.#moveAt) void this.#move(now);
     const { broker: current, isSubscribed = false } = this.#session ?? {};
     for (const broker of brokers)
       track(history.subscribed[broker], isSubscribed && broker === current, now);
@@ -69,11 +74,18 @@ export class DurableSubscriber {
   #follow(now: number): void {
     const decision = this.#history.decisions.at(-1);
     if (decision?.kind === "promoted") {
+      this.#needsMove = false;
       const outages = this.#broker && listOutages(this.#history, this.#broker);
-      if (!outages || decision.broker === "us" || overlaps(outages, decision.at - jobSeconds, now))
-        this.#broker = decision.broker;
-    } else if (decision?.confirmedAt !== undefined && this.#broker === "eu") {
+      const mustMove =
+        !outages || decision.broker === "us" || overlaps(outages, decision.at - jobSeconds, now);
+      this.#isFollowing ||= mustMove && this.#broker !== decision.broker;
+      if (this.#isFollowing) this.#broker = decision.broker;
+      return;
+    }
+    this.#isFollowing = false;
+    if (decision?.confirmedAt !== undefined && this.#broker === "eu") {
       this.#broker = undefined;
+      this.#needsMove = true;
       this.#moveAt = Math.max(this.#moveAt, now + retrySeconds);
     }
   }
@@ -84,9 +96,13 @@ export class DurableSubscriber {
     const move: History["moves"][number] = { from: now, to: Infinity };
     this.#history.moves.push(move);
     this.#moveAt = Infinity;
-    try {
-      await this.#moveBack();
+    const startAtTarget = (): void => {
       this.#broker ??= "us";
+    };
+    try {
+      await this.#moveBack(startAtTarget);
+      startAtTarget();
+      this.#needsMove = false;
     } catch (error) {
       move.hasFailed = true;
       traceEvent(`subscriber: durable move: ${error}`);

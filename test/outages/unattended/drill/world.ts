@@ -150,13 +150,14 @@ export async function startWorld(plan: Plan, defer: NonNullable<AccountOptions["
         history,
         (broker) => connectClient(broker, workerRoles, { clientID: subscription.clientID }),
         (broker) => traffic.createHandler(broker),
-        async () => {
+        async (onProgress) => {
           const { signal } = terminal.interruption;
           await (await connectAdmin()).moveDurable({
             ...subscription,
             from: "eu",
             to: "us",
             signal,
+            onProgress,
           });
         },
       )

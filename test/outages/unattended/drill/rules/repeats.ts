@@ -3,6 +3,7 @@ import {
   type Decision,
   describeMessage,
   type History,
+  listCommands,
   listLosses,
   listOutages,
   listPartitions,
@@ -38,8 +39,10 @@ const causes: readonly Cause[] = [
   ranAtOldPrimary,
   wasPromotedBeforeMoving,
   ranWhileBothWerePromoted,
+  waitedWhileBothWerePromoted,
   wasScheduledAcrossBothDirections,
   movedBetweenUnmergedSides,
+  movedDuringEnd,
   arrivedBetweenRunsOfMove,
 ];
 
@@ -179,6 +182,23 @@ function ranWhileBothWerePromoted({ history, earlier, later }: Repeat): boolean 
   );
 }
 
+/**
+ * promotion.md: "Waiting messages can also repeat if two brokers promote each other." The broker that
+ * has not heard of the later promotion recovers such a message, and then sends it back.
+ */
+function waitedWhileBothWerePromoted({ history, message, earlier, later }: Repeat): boolean {
+  const { broker, sentAt } = message;
+  const { promoted } = history.states;
+  return (
+    [earlier, later].every((run) => run.broker === broker) &&
+    [earlier, later].filter(({ recovery }) => recovery).length === 1 &&
+    promoted[broker].some(
+      ({ from }) =>
+        from <= earlier.at && covers(promoted[peers[broker]], from - observationSeconds, Math.max(from, sentAt)),
+    )
+  );
+}
+
 /** "A message was scheduled across one of two promotions in opposite directions." */
 function wasScheduledAcrossBothDirections({ history, message, later }: Repeat): boolean {
   const { sentAt, dueAt } = message;
@@ -201,8 +221,12 @@ function movedBetweenUnmergedSides({ history, message, earlier, later }: Repeat)
   );
   const hadToMove =
     overlaps(listOutages(history, earlier.broker), earlier.at, later.at) ||
-    history.states.promoted[later.broker].some(
-      ({ from }) => earlier.at <= from + observationSeconds && from <= later.at,
+    history.decisions.some(
+      ({ kind, broker, at }) =>
+        kind === "promoted" &&
+        broker === later.broker &&
+        earlier.at <= at + observationSeconds &&
+        at <= later.at,
     );
   return (
     message.flow === "reports" &&
@@ -210,6 +234,24 @@ function movedBetweenUnmergedSides({ history, message, earlier, later }: Repeat)
     overlaps([...us, ...eu], earlier.at) &&
     hadToMove &&
     !wasMerged
+  );
+}
+
+/**
+ * The same sentence covers a failure that moves the subscriber to the standby once the last attempt
+ * at the end has begun. That attempt has already chosen what to merge, so both sides remain.
+ */
+function movedDuringEnd({ history, message, earlier: { broker, at }, later }: Repeat): boolean {
+  const movedAt = history.subscribed[broker].findLast(({ from }) => from <= at + observationSeconds)?.from ?? -1;
+  const promotion = history.states.promoted[broker].find((span) => overlaps([span], movedAt));
+  if (message.flow !== "reports" || later.broker === broker || !promotion) return false;
+  const ends = [...history.endAttempts[broker], ...listCommands(history, broker, "end")].filter(
+    ({ from }) => overlaps([promotion], from),
+  );
+  return (
+    overlaps(listOutages(history, later.broker), movedAt) &&
+    ends.length > 0 &&
+    ends.every(({ from }) => from < movedAt)
   );
 }
 
