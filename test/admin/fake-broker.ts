@@ -58,6 +58,7 @@ export function createFakeBroker(
     readFailureReport: async () => undefined,
     readDeliveryCount: async () => undefined,
     readClaim: async () => undefined,
+    settleClaims: async () => [],
     sqs: stubClient(createSqsClients(setup)(region), respond),
     getLambda: () => stubClient(createLambdaClients(setup)(region), () => ({})),
     sns: stubClient(createSnsClients(setup)(region), () => ({})),

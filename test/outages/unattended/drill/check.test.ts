@@ -264,16 +264,19 @@ test.for([
   ["can repeat if it waits while both brokers are promoted", 500, "late", false],
   ["does not repeat if it is sent afterwards", 610, "late", true],
   ["does not repeat without a recovery", 500, undefined, true],
-] as const)("a message at the broker whose promotion stays %s", ([, sentAt, recovery, isBroken]) => {
-  const history = createFailover();
-  history.states.promoted.us.push({ from: 50, to: 600 });
-  const runs: Parameters<typeof add>[1] = [
-    ["eu", 620],
-    ["eu", 640, recovery],
-  ];
-  add(history, runs, { broker: "eu", sentAt, dueAt: sentAt });
-  expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
-});
+] as const)(
+  "a message at the broker whose promotion stays %s",
+  ([, sentAt, recovery, isBroken]) => {
+    const history = createFailover();
+    history.states.promoted.us.push({ from: 50, to: 600 });
+    const runs: Parameters<typeof add>[1] = [
+      ["eu", 620],
+      ["eu", 640, recovery],
+    ];
+    add(history, runs, { broker: "eu", sentAt, dueAt: sentAt });
+    expect(checkHistory(history).some(({ rule }) => rule === "repeat")).toBe(isBroken);
+  },
+);
 
 test.for([
   ["can repeat an event after that end", [1_000], true, false],

@@ -194,7 +194,8 @@ function waitedWhileBothWerePromoted({ history, message, earlier, later }: Repea
     [earlier, later].filter(({ recovery }) => recovery).length === 1 &&
     promoted[broker].some(
       ({ from }) =>
-        from <= earlier.at && covers(promoted[peers[broker]], from - observationSeconds, Math.max(from, sentAt)),
+        from <= earlier.at &&
+        covers(promoted[peers[broker]], from - observationSeconds, Math.max(from, sentAt)),
     )
   );
 }
@@ -242,7 +243,8 @@ function movedBetweenUnmergedSides({ history, message, earlier, later }: Repeat)
  * at the end has begun. That attempt has already chosen what to merge, so both sides remain.
  */
 function movedDuringEnd({ history, message, earlier: { broker, at }, later }: Repeat): boolean {
-  const movedAt = history.subscribed[broker].findLast(({ from }) => from <= at + observationSeconds)?.from ?? -1;
+  const movedAt =
+    history.subscribed[broker].findLast(({ from }) => from <= at + observationSeconds)?.from ?? -1;
   const promotion = history.states.promoted[broker].find((span) => overlaps([span], movedAt));
   if (message.flow !== "reports" || later.broker === broker || !promotion) return false;
   const ends = [...history.endAttempts[broker], ...listCommands(history, broker, "end")].filter(
