@@ -117,6 +117,22 @@ test.for([
   },
 );
 
+test("a promotion delivers its events, and warns, if a policy denies their copies", async () => {
+  const world = await start("prices", 8);
+  world.aws.interfere(({ operation, input }) =>
+    operation.startsWith("SendMessage") && /eu-sys-pending/.test(input.QueueUrl)
+      ? Promise.reject(createAwsError("AccessDeniedException", "denied"))
+      : undefined,
+  );
+
+  const { sent, warning } = await world.lose(pair);
+
+  expect(sent).toBe(8);
+  expect(warning).toMatch(/no copy at us, because queue \S+ denies/);
+  await world.consume("eu");
+  world.expectEachOnce();
+});
+
 test.for(["prices", "steps.fifo"])(
   "redriven events of %s survive the loss of their region, and handled ones do not repeat",
   async (topic, { skip }) => {

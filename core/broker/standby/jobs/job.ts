@@ -57,6 +57,13 @@ export class Job<Request extends JobRequest = JobRequest> {
     this.updateRecord({ state: { ...this.state, ...changes } });
   }
 
+  /** Keeps the earlier warnings, and adds each text only once. */
+  addWarning(text: string): void {
+    const { warning } = this.state;
+    if (warning?.includes(text)) return;
+    this.updateState({ warning: warning ? `${warning}. Also, ${text}` : text });
+  }
+
   /** Lets the next `waitForQueues` start afresh. */
   resetWait(): void {
     const { wait: _wait, wasWaitOver: _over, ...state } = this.state;

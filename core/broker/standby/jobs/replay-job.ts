@@ -183,6 +183,7 @@ async function replayCopies(
     : await sendCopies(context, { kind: "ingress", queue }, copies);
   // The cursor stays before this batch, and the audit drops the part that the ingress accepted.
   if (report.error) throw report.error;
+  if (report.warning) job.addWarning(report.warning);
   job.addProgress(request.destination, report);
 }
 

@@ -33,6 +33,8 @@ export interface SendReport {
   readonly failures: string[];
   /** Set if the queue did not accept a message that can be sent again. */
   error?: Error;
+  /** Says why a subscription's messages can get no copy at this broker's standby. */
+  warning?: string;
 }
 
 interface Outgoing {
@@ -108,8 +110,9 @@ export async function sendToSubscription(
     message && !isEnding ? { ...message, ...(position && { position }) } : [],
   );
   const target = { queue: own.clientQueue(queue), ...(isDeclared && { wrap }) };
-  await copyRecovered(context, queue, events);
-  return sendCopies(context, { kind: "subscription", ...target }, local);
+  const warning = await copyRecovered(context, queue, events);
+  const report = await sendCopies(context, { kind: "subscription", ...target }, local);
+  return { ...report, ...(warning && { warning }) };
 }
 
 function sign(
