@@ -4,6 +4,7 @@ import type { Clock } from "@sinonjs/fake-timers";
 import { toRowKey } from "../../../aws/dynamodb/rows.ts";
 import type { BrokerRecord } from "../../../core/model/records.ts";
 import type { GrantSelection } from "../../../infra/access/policy-document.ts";
+import type { CheckedHandler } from "../../../local/handlers/options.ts";
 import type { Statement } from "../../../local/iam/policy.ts";
 import { accountId, buildArn, type HandlerModule } from "../../../local/resources/resource-type.ts";
 import type { Stack } from "../../../local/template/template.ts";
@@ -29,6 +30,13 @@ interface UpdateSteps {
   afterGuard?(): Promise<unknown>;
 }
 
+/** An application's functions in the brokers' stacks. */
+export interface StackFunctions {
+  readonly declared: readonly CheckedHandler[];
+  /** Returns the code that a deployment of this checkout gives them. */
+  load(checkout: string): Promise<Record<string, HandlerModule>>;
+}
+
 const guard = "SpanMQGuard";
 /** Stands for what can fail after the guard, such as a rollback trigger. */
 const lastResource = "LastResource";
@@ -38,8 +46,9 @@ export async function deployRelease(
   releasedCheckout: string,
   input: ReleasedInput,
   variables: Variables = {},
+  functions?: StackFunctions,
 ) {
-  const released = await prepareVersion(releasedCheckout, input, variables);
+  const released = await prepareVersion(releasedCheckout, input, variables, functions);
   const versions = new Map([[releasedCheckout, released]]);
   const deployed: Record<Broker, string> = { us: releasedCheckout, eu: releasedCheckout };
   const account = await startEnforcedAccount(released, {}, released.handlers, {
@@ -48,7 +57,8 @@ export async function deployRelease(
   const { aws, principals, registry } = account;
 
   async function loadVersion(checkout: string) {
-    const version = versions.get(checkout) ?? (await prepareVersion(checkout, input, variables));
+    const version =
+      versions.get(checkout) ?? (await prepareVersion(checkout, input, variables, functions));
     versions.set(checkout, version);
     return version;
   }
@@ -154,24 +164,31 @@ export async function skip(ms: number): Promise<void> {
   await sleep(240_000);
 }
 
-async function prepareVersion(checkout: string, input: ReleasedInput, variables: Variables) {
+async function prepareVersion(
+  checkout: string,
+  input: ReleasedInput,
+  variables: Variables,
+  functions?: StackFunctions,
+) {
   const { parseNetworkOrThrow } = await importFrom(checkout, "infra/network/read-network.ts");
   const { synthesise } = await importFrom(checkout, "local/synthesise.ts");
   const network = parseNetworkOrThrow(toInputOf(checkout, input), accountId);
-  const stacks = synthesise(network, {}, 0);
-  return { network, stacks, handlers: await loadHandlers(checkout, stacks, variables) };
+  const stacks = synthesise(network, {}, 0, functions?.declared);
+  const handlers = await loadHandlers(checkout, stacks, variables, await functions?.load(checkout));
+  return { network, stacks, handlers };
 }
 
 async function loadHandlers(
   checkout: string,
   stacks: readonly Stack[],
   variables: Variables,
+  applications: Record<string, HandlerModule> = {},
 ): Promise<Record<string, HandlerModule>> {
   const { loadHandler } = await importFrom(checkout, "local/load-handler.ts");
-  const handlers: Record<string, HandlerModule> = {};
+  const handlers = { ...applications };
   for (const { Metadata } of stacks.flatMap(({ template }) => Object.values(template.Resources))) {
     const entry = Metadata["spanmq:entry"];
-    if (typeof entry !== "string") continue;
+    if (typeof entry !== "string" || entry in handlers) continue;
     const { create } = await loadHandler(entry);
     handlers[entry] = { create: (env) => create({ ...env, ...variables }) };
   }

@@ -24,7 +24,7 @@ test.for([
   ],
   ["a finished pass over the topics", /"hasSentWhole"/, small],
 ] as const)("the previous release finishes a promotion with %s", async ([, field, variables]) => {
-  const net = await startPromotedNetwork(previous, variables);
+  const net = await startPromotedNetwork(previous, { variables });
   net.aws.interfere((call) => describeSlowAudit(call, 1));
   await net.losePrimary();
   const admin = await net.connectAdmin(currentCheckout);
