@@ -4,7 +4,12 @@ import { createPrecedenceTest, orderGroups } from "../../../standby/group-order.
 import type { Cursor } from "../../../standby/jobs.ts";
 import { type DestinationKeys, getDestinationKeys, type Page } from "../../../standby/layout.ts";
 import type { Stay } from "../../../standby/selection.ts";
-import { type ListedPage, listPages, type PageRange } from "../journal/list-pages.ts";
+import {
+  type ListedPage,
+  listPages,
+  listPagesQuickly,
+  type PageRange,
+} from "../journal/list-pages.ts";
 import { readPage } from "../journal/read.ts";
 import { Room } from "../journal/room.ts";
 import { type Bookmark, getBookmark } from "./bookmarks.ts";
@@ -104,7 +109,7 @@ async function listScanPages<S extends Stay>(
   if (!scan.isNewestFirst)
     return listPages(objects, keys, { firstPage: startPage ?? firstPage, lastPage, pages });
   const range = { firstPage, lastPage: startPage ?? lastPage, pages };
-  return (await listPages(objects, keys, range)).reverse();
+  return (await listPagesQuickly(objects, keys, range)).reverse();
 }
 
 async function readInOrder<S extends Stay>(

@@ -1,5 +1,6 @@
 // Finds a destination's pages without reading them.
 
+import { mapConcurrently } from "../../../batches.ts";
 import type { ObjectStore } from "../../../ports/objects.ts";
 import { listRecentPages } from "../../../standby/late-copies.ts";
 import type { DestinationKeys, QueueIndex } from "../../../standby/layout.ts";
@@ -19,6 +20,7 @@ export interface ListedPage {
 }
 
 export const allPages: PageRange = { firstPage: 0, lastPage: Infinity };
+const maxSingleListings = 64;
 
 /** Lists the stored pages of a range, in order. It skips the history between the wanted `pages`. */
 export async function listPages(
@@ -43,6 +45,25 @@ export async function listPages(
     next = listing.isTruncated && last ? findNext(last.page + 1) : undefined;
   }
   return found;
+}
+
+/**
+ * Like `listPages`, but it takes a request for each wanted page, if they are few. That costs more
+ * and is quicker, because a listing of the history between scattered pages takes long to parse.
+ */
+export async function listPagesQuickly(
+  objects: ObjectStore,
+  keys: DestinationKeys,
+  range: PageRange,
+): Promise<ListedPage[]> {
+  const { firstPage, lastPage, pages } = range;
+  if (!pages || pages.length > maxSingleListings) return listPages(objects, keys, range);
+  const wanted = [...new Set(pages)].filter((page) => page >= firstPage && page <= lastPage);
+  const found = await mapConcurrently(wanted, 8, async (page) => {
+    const listing = await objects.list(keys.page(page));
+    return listing.objects.map(({ bytes }) => ({ page, bytes }));
+  });
+  return found.flat().sort((a, b) => a.page - b.page);
 }
 
 /** Lists the pages of a topic that may have got a copy after a time. */
