@@ -223,4 +223,38 @@ describe("while control is slow to create a subscription", () => {
     expect((await net.visit("eu")).toSorted()).toEqual(["forwarded", "meanwhile", "overdue"]);
     expect(consumer.bodies()).toEqual(["order"]);
   });
+
+  it("the queues get their messages in one step, so no fold holds up the last of them", async () => {
+    const standby = { broker: "eu", mode: "sync", onFailure: "fail" } as const;
+    const queues = bodies("jobs", 20);
+    const destinationPolicies = [prices, "queue://>"].map((destination) => ({
+      destination,
+      standby,
+    }));
+    const net = await start(network({ queues, destinationPolicies }, { queues }));
+    await net.visit("us");
+    const producer = net.connect("us");
+    net.stall("us");
+    for (const queue of queues) await producer.send(`queue://${queue}`, "order");
+    net.lose();
+    const sentByStep: number[] = [];
+    let spentMs = 0;
+    net.broker("eu").retained.journals.invocation = (ports) => {
+      const step = sentByStep.push(0) - 1;
+      const clock = () => ports.clock() + spentMs;
+      return interceptCalls({ ...ports, clock }, async (name, call, args) => {
+        const text = JSON.stringify(args) ?? "";
+        if (name === "events.send" && text.includes("create-durable")) return undefined;
+        if (name !== "queues.send" || !text.includes('"body":"order"')) return call();
+        sentByStep[step] = Number(sentByStep[step]) + 1;
+        spentMs += 1_000;
+        return call();
+      });
+    };
+
+    net.startPromotion("us", "eu");
+    await net.run(2 * minuteMs);
+
+    expect(sentByStep.filter((sent) => sent > 0)).toEqual([queues.length]);
+  });
 });
