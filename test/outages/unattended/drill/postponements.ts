@@ -11,6 +11,7 @@ const slowEndSeconds = 1_800;
 
 /** A silence counts as an outage no sooner than this. */
 const minSilenceSeconds = 50;
+const probeSeconds = 60;
 
 /**
  * Whether the plan can promote `us` by force. It then runs each message that SQS has hidden there,
@@ -18,12 +19,28 @@ const minSilenceSeconds = 50;
  */
 export function mayReverse(plan: Plan): boolean {
   const minSeconds = minSilenceSeconds + withDefaults(plan).promoteAfter;
-  return [...(plan.opening?.events ?? []), ...plan.events].some((event) => {
-    if (event.kind === "promote") return event.broker === "us";
+  return [plan.opening?.events ?? [], plan.events].some(
+    (events) =>
+      events.some((event) => event.kind === "promote" && event.broker === "us") ||
+      getLongestSilence(events) >= minSeconds,
+  );
+}
+
+/** Outages of `eu` add up if the gap between them can miss its probe. */
+function getLongestSilence(events: readonly PlanEvent[]): number {
+  const silences = events.flatMap((event) => {
     const isOutage = event.kind === "outage" && event.broker === "eu";
-    const silencesEu = isOutage || event.kind === "partition" || event.kind === "isolation";
-    return silencesEu && event.seconds >= minSeconds;
+    return isOutage || event.kind === "partition" || event.kind === "isolation" ? event : [];
   });
+  let longest = 0;
+  for (const first of silences) {
+    let end = first.at + first.seconds;
+    for (const { after, at, seconds } of silences.toSorted((a, b) => a.at - b.at))
+      if (after === first.after && at >= first.at && at < end + probeSeconds)
+        end = Math.max(end, at + seconds);
+    longest = Math.max(longest, end - first.at);
+  }
+  return longest;
 }
 
 /**
