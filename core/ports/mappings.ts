@@ -18,6 +18,6 @@ export interface MappingListing extends EventSources {
 export interface EventSourceMappings {
   /** Returns `undefined` if the listing fails. */
   list(queues: readonly Destination[]): Promise<MappingListing | undefined>;
-  /** Returns false if the mapping may still be in its former state. */
+  /** Enables or disables an event source. Returns false if Lambda has not confirmed the change. */
   setEnabled(uuid: string, isEnabled: boolean): Promise<boolean>;
 }

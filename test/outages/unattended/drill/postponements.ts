@@ -26,7 +26,7 @@ export function mayReverse(plan: Plan): boolean {
   );
 }
 
-/** Outages of `eu` add up if the gap between them can miss its probe. */
+/** Counts outages of `eu` as one if they are so close that it may send no probe between them. */
 function getLongestSilence(events: readonly PlanEvent[]): number {
   const silences = events.flatMap((event) => {
     const isOutage = event.kind === "outage" && event.broker === "eu";
