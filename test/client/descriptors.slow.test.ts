@@ -30,12 +30,10 @@ async function expectAllSent([form, batchSize, invocations]: readonly [string, n
 
 const title = "%s handles batches of %i, %i times, with Lambda's 1,024 descriptors";
 
-test.for([
-  ["the default connection", 300, 1],
-  ["client ??= await connect()", 300, 1],
-] as const)(title, expectAllSent);
+test.for([["the default connection", 300, 1]] as const)(title, expectAllSent);
 
 test.runIf(runsReleaseTests).for([
+  ["client ??= await connect()", 300, 1],
   ["client ??= await connect()", 10, 1],
   ["a shared promise", 300, 1],
   ["connect() in each invocation", 1, 600],

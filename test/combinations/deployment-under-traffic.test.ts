@@ -95,7 +95,7 @@ const producers: Record<string, (role: Role) => Promise<Send>> = {
 test.for(Object.keys(producers))(
   "a %s follows a deployment under traffic",
   async (kind, { skip }) => {
-    keepInCiIf(kind !== "failover client", skip);
+    keepInCiIf(kind === "client", skip);
     const { aws, role, deploy, countSends, listCodes } = await start();
     const send = (await producers[kind]?.(role)) as Send;
     const consumer = await role.connect();

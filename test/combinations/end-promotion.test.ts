@@ -264,25 +264,28 @@ test("keeps the promotion while a function cannot be enabled again", async () =>
   expect(listDisabled()).toEqual([]);
 });
 
-test("waits only for stored scheduled messages, and shows what it waits for", async () => {
-  const { aws, admin, us, eu, record, received, countSwitches } = await start();
-  for (const connection of [us, eu]) await connection.consume("orders", record);
-  for (const minutes of [12, 40])
-    await us.send("orders", `in ${minutes}`, { delayMs: minutes * minuteMs });
-  await sleep(20_000);
-  aws.fail(regions.us, "error");
-  await admin.promote(pair);
-  aws.restore(regions.us);
-  const waits: unknown[] = [];
+test.runIf(runsReleaseTests)(
+  "waits only for stored scheduled messages, and shows what it waits for",
+  async () => {
+    const { aws, admin, us, eu, record, received, countSwitches } = await start();
+    for (const connection of [us, eu]) await connection.consume("orders", record);
+    for (const minutes of [12, 40])
+      await us.send("orders", `in ${minutes}`, { delayMs: minutes * minuteMs });
+    await sleep(20_000);
+    aws.fail(regions.us, "error");
+    await admin.promote(pair);
+    aws.restore(regions.us);
+    const waits: unknown[] = [];
 
-  await admin.endPromotion({ ...pair, onProgress: ({ waitingFor }) => waits.push(waitingFor) });
+    await admin.endPromotion({ ...pair, onProgress: ({ waitingFor }) => waits.push(waitingFor) });
 
-  expect(waits).toContain("broker us to confirm the promotion");
-  expect(waits).toContain("broker us to move 1 of its scheduled messages or retries");
-  expect(received).toEqual([]);
-  await sleep(40 * minuteMs);
-  expect([received, countSwitches()]).toEqual([["in 12", "in 40"], 0]);
-});
+    expect(waits).toContain("broker us to confirm the promotion");
+    expect(waits).toContain("broker us to move 1 of its scheduled messages or retries");
+    expect(received).toEqual([]);
+    await sleep(40 * minuteMs);
+    expect([received, countSwitches()]).toEqual([["in 12", "in 40"], 0]);
+  },
+);
 
 test("gives a backlog that appears again its whole timeout", async () => {
   const { aws, admin, hidePolled, loseAndRestore } = await start();

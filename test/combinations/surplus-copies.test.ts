@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { openNetwork } from "../../admin/brokers/network.ts";
 import type { SendOptions } from "../../client/index.ts";
 import { journalRows } from "../../core/broker/state/rows.ts";
-import { keepInCiIf } from "../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import type { Interference } from "../support/virtual-aws/outages.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
@@ -151,19 +151,22 @@ test.for([0, 20])(
   },
 );
 
-test("confirms no surplus while the receipts wait in the standby's journal queue", async () => {
-  const world = await start();
-  await world.send(40);
-  await sleep(ageingMs);
-  world.stopPolling(/eu-.*journal/);
-  await sleep(30_000);
-  await world.client.consume(orders, () => {});
-  await sleep(120_000);
-  await world.expectOpenCopies(40);
-  const { stdout } = await world.run("doctor");
-  expect(stdout).toMatch(/Not covered at us: queue:..orders: .* may be waiting in its journal/);
-  expect(stdout).not.toContain("--since");
-});
+test.runIf(runsReleaseTests)(
+  "confirms no surplus while the receipts wait in the standby's journal queue",
+  async () => {
+    const world = await start();
+    await world.send(40);
+    await sleep(ageingMs);
+    world.stopPolling(/eu-.*journal/);
+    await sleep(30_000);
+    await world.client.consume(orders, () => {});
+    await sleep(120_000);
+    await world.expectOpenCopies(40);
+    const { stdout } = await world.run("doctor");
+    expect(stdout).toMatch(/Not covered at us: queue:..orders: .* may be waiting in its journal/);
+    expect(stdout).not.toContain("--since");
+  },
+);
 
 test("is quiet for messages in the ingress queue", async () => {
   const world = await start(routed);
@@ -210,7 +213,7 @@ test.for(["parked", "packed"])(
   },
 );
 
-test("is quiet for scheduled messages", async () => {
+test.runIf(runsReleaseTests)("is quiet for scheduled messages", async () => {
   const world = await start();
   await world.send(40, { delayMs: 86_400_000 });
   await sleep(ageingMs);
@@ -334,7 +337,7 @@ test("is quiet for the summary of a 0.10 standby", async () => {
   expect(await world.listSurpluses()).toEqual([]);
 });
 
-test("is quiet if the standby writes no later summary", async () => {
+test.runIf(runsReleaseTests)("is quiet if the standby writes no later summary", async () => {
   const world = await startWithSurplus();
   world.interfere(({ operation, input }) =>
     operation === "RunSchedule" && input.arn.includes("eu-standby") ? "hangs" : undefined,

@@ -4,7 +4,7 @@ import { promoteWithReceipts } from "../../admin/failover/promote.ts";
 import type { VerifyReport } from "../../admin/verify/types.ts";
 import { jobRows } from "../../core/broker/state/rows.ts";
 import { isRunning } from "../../core/standby/jobs.ts";
-import { keepInCiIf } from "../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../support/release-only.ts";
 import { createAwsError } from "../support/virtual-aws/messaging.ts";
 import { sleep } from "../support/virtual-aws/running-clock.ts";
 import type { Call } from "../support/virtual-aws/sdk.ts";
@@ -186,25 +186,30 @@ test("stops its job after Ctrl-C, before it deletes a queue", async () => {
   expect(world.calls.filter(isReplaySend)).toEqual([]);
 });
 
-test("keeps the standby's queue and reports the job while it cannot stop it", async () => {
-  const world = await startVerifyWorld(ordersOnly);
-  const before = world.listResources();
-  const busy = createAwsError("InternalServerError", "try again");
-  world.aws.interfere((call) => {
-    const isStop = JSON.stringify(call.input).includes("stopped the replay");
-    return isStop ? busy : isReplaySend(call) ? denial : undefined;
-  });
-  const report = await world.verify("-b", "us");
-  expect(listChecks(report, "failed")).toEqual(["standby us -> eu", "cleanup eu"]);
-  expect(report.checks.at(-1)?.message).toMatch(/^The replay job \S+ has not stopped: try again/);
-  expect(report.checks.at(-1)?.remedy).toContain(`spanmq-verify.${report.run} in their names may`);
-  await sleep(deletionMs);
-  const remaining = world.listResources().filter((arn) => !before.includes(arn));
-  expect(remaining).toContainEqual(expect.stringContaining("eu-q-orders-"));
-  expect(remaining).not.toContainEqual(expect.stringContaining("us-q-"));
-});
+test.runIf(runsReleaseTests)(
+  "keeps the standby's queue and reports the job while it cannot stop it",
+  async () => {
+    const world = await startVerifyWorld(ordersOnly);
+    const before = world.listResources();
+    const busy = createAwsError("InternalServerError", "try again");
+    world.aws.interfere((call) => {
+      const isStop = JSON.stringify(call.input).includes("stopped the replay");
+      return isStop ? busy : isReplaySend(call) ? denial : undefined;
+    });
+    const report = await world.verify("-b", "us");
+    expect(listChecks(report, "failed")).toEqual(["standby us -> eu", "cleanup eu"]);
+    expect(report.checks.at(-1)?.message).toMatch(/^The replay job \S+ has not stopped: try again/);
+    expect(report.checks.at(-1)?.remedy).toContain(
+      `spanmq-verify.${report.run} in their names may`,
+    );
+    await sleep(deletionMs);
+    const remaining = world.listResources().filter((arn) => !before.includes(arn));
+    expect(remaining).toContainEqual(expect.stringContaining("eu-q-orders-"));
+    expect(remaining).not.toContainEqual(expect.stringContaining("us-q-"));
+  },
+);
 
-test("is skipped if no test name is protected", async () => {
+test.runIf(runsReleaseTests)("is skipped if no test name is protected", async () => {
   const world = await startVerifyWorld(protecting("queue://orders"));
   const report = await world.verify("-b", "us");
   expect(report).toMatchObject({ code: 0, result: "passed" });
@@ -241,23 +246,26 @@ test("is skipped if an application's wildcard consumer would get the message", a
   });
 });
 
-test("is skipped from the request for a promotion until its end", async () => {
-  const world = await startVerifyWorld(ordersOnly, 60);
-  const admin = await world.operator.connectAdmin();
-  const promoting = admin.promote(pair);
-  await sleep(1_000);
-  const whileFlushing = await world.verify("-b", "us");
-  await promoting;
-  for (const report of [whileFlushing, await world.verify("-b", "us")]) {
-    expect(report).toMatchObject({ code: 0, result: "passed" });
-    expect(findStandbyCheck(report)).toMatchObject({
-      result: "skipped",
-      message: "A promotion is active.",
-    });
-  }
-  await admin.endPromotion(pair);
-  expect(findStandbyCheck(await world.verify("-b", "us"))).toMatchObject({ result: "passed" });
-});
+test.runIf(runsReleaseTests)(
+  "is skipped from the request for a promotion until its end",
+  async () => {
+    const world = await startVerifyWorld(ordersOnly, 60);
+    const admin = await world.operator.connectAdmin();
+    const promoting = admin.promote(pair);
+    await sleep(1_000);
+    const whileFlushing = await world.verify("-b", "us");
+    await promoting;
+    for (const report of [whileFlushing, await world.verify("-b", "us")]) {
+      expect(report).toMatchObject({ code: 0, result: "passed" });
+      expect(findStandbyCheck(report)).toMatchObject({
+        result: "skipped",
+        message: "A promotion is active.",
+      });
+    }
+    await admin.endPromotion(pair);
+    expect(findStandbyCheck(await world.verify("-b", "us"))).toMatchObject({ result: "passed" });
+  },
+);
 
 test.for<[string, (call: Call) => boolean]>([
   ["start a job", (call) => sendsTo(call, "standby-tasks")],
@@ -332,7 +340,7 @@ async function runOutage(world: World): Promise<string> {
   return outputs.join("");
 }
 
-test("names no test destination in a later outage", async () => {
+test.runIf(runsReleaseTests)("names no test destination in a later outage", async () => {
   const world = await startVerifyWorld(mutual);
   const user = await world.operator.connect("us");
   await user.consume("queue://webhooks", () => {});

@@ -1,18 +1,21 @@
 // Breaks each dependency of a broker, a link and a deployed bridge in turn. The real functions,
 // admin API and stacks run on a virtual clock. health-variants.release.test.ts has each dependency's
 // further ways to fail.
+
 import { describe, expect, it } from "vitest";
 import { createFaultGauge } from "../../functions/telemetry/health.ts";
 import { minuteMs } from "../support/durations.ts";
+import { keepInCiIf } from "../support/release-only.ts";
 import { breaksDeadLetters, breaksScheduling, dependencies } from "./health/dependencies.ts";
 import { expectReportedUntilRepaired } from "./health/lasting-fault.ts";
 import { startHealthNetwork } from "./health/network.ts";
 
 describe("a dependency that stays broken", () => {
-  it.each(dependencies.filter(({ isVariant }) => !isVariant))(
-    "$title",
-    expectReportedUntilRepaired,
-  );
+  const rows = dependencies.filter(({ isVariant }) => !isVariant);
+  it.for(rows)("$title", (row, { skip }) => {
+    keepInCiIf(rows.indexOf(row) % 2 === 0, skip);
+    return expectReportedUntilRepaired(row);
+  });
 });
 
 it("reports the messages that a deleted SNS subscription has missed, and restores it", async () => {

@@ -3,4 +3,3 @@ import { testOutage } from "./run.ts";
 
 testOutage({ service: "dynamodb", minutes: 20, promotion: true });
 testOutage({ service: "sns", minutes: 5, promotion: false });
-testOutage({ service: "lambda-invocations", minutes: 5, promotion: false });

@@ -36,32 +36,35 @@ test("the old poller keeps its queue until the last step", () => {
   expect(listWorkers(standardSteps.bridgeStopped)).toEqual(expect.arrayContaining(before));
 });
 
-test("a standard queue's move leaves nothing behind, and protects its jobs", async () => {
-  const shop = startShop("standard");
-  const { aws, state, deploy } = shop;
-  const QueueUrl = buildQueueUrl({ account: accountId, region: regions.virginia }, "jobs");
-  const sendToOldQueue = (DelaySeconds: number) =>
-    shop.send((input) =>
-      connectToSqs(regions.virginia)("SendMessage", { ...input, QueueUrl, DelaySeconds }),
-    );
+test.runIf(runsReleaseTests)(
+  "a standard queue's move leaves nothing behind, and protects its jobs",
+  async () => {
+    const shop = startShop("standard");
+    const { aws, state, deploy } = shop;
+    const QueueUrl = buildQueueUrl({ account: accountId, region: regions.virginia }, "jobs");
+    const sendToOldQueue = (DelaySeconds: number) =>
+      shop.send((input) =>
+        connectToSqs(regions.virginia)("SendMessage", { ...input, QueueUrl, DelaySeconds }),
+      );
 
-  await deploy(original);
-  const traffic = shop.startTraffic();
-  await deploy(standardSteps.added);
-  await buildBacklog(shop);
-  await sendToOldQueue(600);
-  await deploy(standardSteps.switched);
-  // A producer that has not been switched yet.
-  await sendToOldQueue(0);
-  state.jobMs = 10;
-  await waitUntil("an empty old queue", () => countMessages(shop, "jobs") === 0);
-  await deploy(standardSteps.bridgeStopped);
-  expect([countMessages(shop, "jobs"), countMessages(shop, "Failed")]).toEqual([0, 0]);
-  await deploy(standardSteps.moved);
-  expect(aws.cloud.queues.exists(toArn("jobs"))).toBe(false);
+    await deploy(original);
+    const traffic = shop.startTraffic();
+    await deploy(standardSteps.added);
+    await buildBacklog(shop);
+    await sendToOldQueue(600);
+    await deploy(standardSteps.switched);
+    // A producer that has not been switched yet.
+    await sendToOldQueue(0);
+    state.jobMs = 10;
+    await waitUntil("an empty old queue", () => countMessages(shop, "jobs") === 0);
+    await deploy(standardSteps.bridgeStopped);
+    expect([countMessages(shop, "jobs"), countMessages(shop, "Failed")]).toEqual([0, 0]);
+    await deploy(standardSteps.moved);
+    expect(aws.cloud.queues.exists(toArn("jobs"))).toBe(false);
 
-  await expectProtection(shop, traffic);
-});
+    await expectProtection(shop, traffic);
+  },
+);
 
 test.runIf(runsReleaseTests)("a FIFO queue's move also keeps each group's order", async () => {
   const shop = startShop("FIFO");

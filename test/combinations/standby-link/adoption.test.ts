@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { SpanMqError } from "../../../client/index.ts";
 import { createSqsEndpoint } from "../../../sidecar/endpoint.ts";
-import { keepInCiIf } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { aFunction, aHandlerModule } from "../../support/virtual-aws/applications.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import { brokers, regions } from "../network.ts";
@@ -167,7 +167,7 @@ test.for([
   },
 );
 
-test("a running network removes its standby", async () => {
+test.runIf(runsReleaseTests)("a running network removes its standby", async () => {
   const { deployStep, finish } = await startTraffic(sync);
   for (const next of [prepare({ standby: "async" }), none])
     for (const step of ["us", "eu", "grants"]) await deployStep(step, next);

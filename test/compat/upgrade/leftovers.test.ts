@@ -32,7 +32,7 @@ test.for([
 ])(
   "with a client of the $client release and isSettled $isSettled, an end waits for $waitsFor",
   async ({ isSettled, client, waitsFor }, { skip }) => {
-    keepInCiIf(waitsFor !== undefined, skip);
+    keepInCiIf(client === "previous", skip);
     const { aws, upgrade, grant } = await deployRelease(previous, input);
     for (const broker of brokers) await upgrade(broker);
     await skipTime(isSettled ? 5 * hourMs : 0);

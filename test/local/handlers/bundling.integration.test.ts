@@ -2,6 +2,7 @@ import { realpathSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { longWait } from "../../support/eventually.ts";
+import { keepInCiIf } from "../../support/release-only.ts";
 import { createAppProject } from "../app/project.ts";
 import { startHandler } from "./start-handler.ts";
 
@@ -10,19 +11,23 @@ test.for([
   ["./price.js", "module"],
   ["./price", "commonjs"],
   ["@shop/price", "module"],
-])("bundles and reloads a handler that imports %s in a %s project", async ([path, type]) => {
-  const { folder, write } = createAppProject({
-    "package.json": { type },
-    "tsconfig.json": { compilerOptions: { paths: { "@shop/*": ["./*"] } } },
-    "main.ts": `import { Price } from "${path}";
+])(
+  "bundles and reloads a handler that imports %s in a %s project",
+  async ([path, type], { skip }) => {
+    keepInCiIf(path === "./price", skip);
+    const { folder, write } = createAppProject({
+      "package.json": { type },
+      "tsconfig.json": { compilerOptions: { paths: { "@shop/*": ["./*"] } } },
+      "main.ts": `import { Price } from "${path}";
       export const handler = async () => [Price.Low, require("node:path").resolve(__dirname)];`,
-    "price.ts": "export enum Price { Low = 1 }",
-  });
-  const { invoke } = await startHandler(join(folder, "main.ts"));
-  expect(await invoke()).toEqual([1, folder]);
-  write("price.ts", "export enum Price { Low = 20 }");
-  expect(await invoke()).toEqual([20, folder]);
-});
+      "price.ts": "export enum Price { Low = 1 }",
+    });
+    const { invoke } = await startHandler(join(folder, "main.ts"));
+    expect(await invoke()).toEqual([1, folder]);
+    write("price.ts", "export enum Price { Low = 20 }");
+    expect(await invoke()).toEqual([20, folder]);
+  },
+);
 
 test.for(["cjs", "esm"] as const)(
   "leaves the AWS SDK out of a bundle in format %s",

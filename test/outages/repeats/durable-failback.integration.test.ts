@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { dayMs, minuteMs } from "../../support/durations.ts";
-import { keepInCiIf } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
 import {
   durable,
@@ -194,7 +194,7 @@ test("a subscriber that starts before the move repeats only what both sides had 
   expect(await world.compare()).toEqual({ lost: [], repeated: both });
 });
 
-test("an end after three weeks repeats nothing", async () => {
+test.runIf(runsReleaseTests)("an end after three weeks repeats nothing", async () => {
   const world = await startDurableWorld();
   await world.failOver();
   await world.moveSubscriber();

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { getAddresses } from "../../combinations/network.ts";
 import { minuteMs } from "../../support/durations.ts";
-import { keepInCiIf } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { sleep } from "../../support/virtual-aws/running-clock.ts";
 import {
   durable,
@@ -84,29 +84,32 @@ test("a move keeps its source while events for it wait in the peer's feed", asyn
   expect((await world.compare()).lost).toEqual([]);
 });
 
-test("a move keeps its source if a queue's count lacks the events that have just entered it", async () => {
-  const world = await startAtStandby({ depthLag: {} });
-  const { aws, admin } = world;
-  await admin.stopLink("us:us-eu");
-  await sleep(2 * minuteMs);
-  await world.publish("us", "parked", 5);
-  const inbound = eu.inboundQueue(us.location.id, "us-eu");
-  // Only the inbound queue's count lags, so the events leave one count before they enter the next.
-  const counts: { at: number; response: object }[] = [];
-  aws.interfere((call) => {
-    if (call.operation === "PublishBatch" && call.region === regions.eu)
-      return JSON.stringify(call.input).includes("parked 0") ? "hangs" : undefined;
-    if (call.operation !== "GetQueueAttributes" || !call.input.QueueUrl.endsWith(inbound)) return;
-    counts.push({ at: Date.now(), response: aws.perform(call) as object });
-    return counts.find(({ at }) => at > Date.now() - 55_000)?.response;
-  });
+test.runIf(runsReleaseTests)(
+  "a move keeps its source if a queue's count lacks the events that have just entered it",
+  async () => {
+    const world = await startAtStandby({ depthLag: {} });
+    const { aws, admin } = world;
+    await admin.stopLink("us:us-eu");
+    await sleep(2 * minuteMs);
+    await world.publish("us", "parked", 5);
+    const inbound = eu.inboundQueue(us.location.id, "us-eu");
+    // Only the inbound queue's count lags, so the events leave one count before they enter the next.
+    const counts: { at: number; response: object }[] = [];
+    aws.interfere((call) => {
+      if (call.operation === "PublishBatch" && call.region === regions.eu)
+        return JSON.stringify(call.input).includes("parked 0") ? "hangs" : undefined;
+      if (call.operation !== "GetQueueAttributes" || !call.input.QueueUrl.endsWith(inbound)) return;
+      counts.push({ at: Date.now(), response: aws.perform(call) as object });
+      return counts.find(({ at }) => at > Date.now() - 55_000)?.response;
+    });
 
-  const outcome = admin.moveDurable(back).catch(String);
-  await sleep(2 * minuteMs);
-  await admin.startLink("us:us-eu");
+    const outcome = admin.moveDurable(back).catch(String);
+    await sleep(2 * minuteMs);
+    await admin.startLink("us:us-eu");
 
-  expect(await outcome).toContain(`wait for dispatch in ${inbound}`);
-});
+    expect(await outcome).toContain(`wait for dispatch in ${inbound}`);
+  },
+);
 
 /** The subscription is at `us`, and the target's broker `ap` is two links away. */
 async function startChain() {
@@ -121,27 +124,30 @@ async function startChain() {
   return { ...world, operator, move };
 }
 
-test("a move keeps its source while events wait two links away", async () => {
-  const world = await startChain();
-  const { operator, move } = world;
-  await operator.stopLink("ap -> eu");
-  await sleep(2 * minuteMs);
-  const ap = await world.open("ap");
-  world.published.push(...createBodies("far", 5));
-  for (const text of world.published) await ap.publish("prices", text);
-  await sleep(minuteMs);
-  await world.moveSubscriber("ap");
+test.runIf(runsReleaseTests)(
+  "a move keeps its source while events wait two links away",
+  async () => {
+    const world = await startChain();
+    const { operator, move } = world;
+    await operator.stopLink("ap -> eu");
+    await sleep(2 * minuteMs);
+    const ap = await world.open("ap");
+    world.published.push(...createBodies("far", 5));
+    for (const text of world.published) await ap.publish("prices", text);
+    await sleep(minuteMs);
+    await world.moveSubscriber("ap");
 
-  await expect(move()).rejects.toMatchObject({
-    code: "MOVE_FAILED",
-    message: expect.stringContaining("5 messages wait for their link in spanmq-shop-ap-"),
-  });
-  expect(world.readSides().us).toBe("collecting");
+    await expect(move()).rejects.toMatchObject({
+      code: "MOVE_FAILED",
+      message: expect.stringContaining("5 messages wait for their link in spanmq-shop-ap-"),
+    });
+    expect(world.readSides().us).toBe("collecting");
 
-  await operator.startLink("ap -> eu");
-  expect(await move()).toEqual({ moved: 5 });
-  expect(await world.compare()).toEqual(once);
-});
+    await operator.startLink("ap -> eu");
+    expect(await move()).toEqual({ moved: 5 });
+    expect(await world.compare()).toEqual(once);
+  },
+);
 
 test("a move keeps its source while a link is silent two links away", async () => {
   const world = await startChain();
@@ -281,48 +287,57 @@ async function expectEndToMerge(world: World): Promise<void> {
   expect(await world.compare()).toEqual(once);
 }
 
-test("a partition that holds up the standby's demand stops the end", async () => {
-  const world = await startDurableWorld();
-  await world.failOver();
-  partition(world);
-  await world.moveSubscriber();
+test.runIf(runsReleaseTests)(
+  "a partition that holds up the standby's demand stops the end",
+  async () => {
+    const world = await startDurableWorld();
+    await world.failOver();
+    partition(world);
+    await world.moveSubscriber();
 
-  expect(await expectEndToStop(world)).toEqual([]);
+    expect(await expectEndToStop(world)).toEqual([]);
 
-  world.aws.interfere();
-  await sleep(2 * minuteMs);
-  await expectEndToMerge(world);
-});
+    world.aws.interfere();
+    await sleep(2 * minuteMs);
+    await expectEndToMerge(world);
+  },
+);
 
-test("a partition that keeps events parked at the standby stops the end", async () => {
-  const world = await startDurableWorld();
-  await world.failOver();
-  await world.admin.stopLink("eu -> us");
-  await sleep(2 * minuteMs);
-  await world.publish("eu", "parked");
-  world.aws.interfere(({ caller, region }) =>
-    caller?.includes("shop-eu-") && region === regions.us ? "hangs" : undefined,
-  );
-  await expect(world.admin.startLink("eu -> us")).rejects.toThrow("still applies");
+test.runIf(runsReleaseTests)(
+  "a partition that keeps events parked at the standby stops the end",
+  async () => {
+    const world = await startDurableWorld();
+    await world.failOver();
+    await world.admin.stopLink("eu -> us");
+    await sleep(2 * minuteMs);
+    await world.publish("eu", "parked");
+    world.aws.interfere(({ caller, region }) =>
+      caller?.includes("shop-eu-") && region === regions.us ? "hangs" : undefined,
+    );
+    await expect(world.admin.startLink("eu -> us")).rejects.toThrow("still applies");
 
-  expect(await expectEndToStop(world)).toEqual([]);
+    expect(await expectEndToStop(world)).toEqual([]);
 
-  world.aws.interfere();
-  await sleep(5 * minuteMs);
-  await expectEndToMerge(world);
-});
+    world.aws.interfere();
+    await sleep(5 * minuteMs);
+    await expectEndToMerge(world);
+  },
+);
 
-test("events that wait for a stopped link leave both sides, and do not stop the end", async () => {
-  const world = await startDurableWorld();
-  await world.failOver();
-  await world.admin.stopLink("eu -> us");
-  await sleep(2 * minuteMs);
-  await world.publish("eu", "parked");
+test.runIf(runsReleaseTests)(
+  "events that wait for a stopped link leave both sides, and do not stop the end",
+  async () => {
+    const world = await startDurableWorld();
+    await world.failOver();
+    await world.admin.stopLink("eu -> us");
+    await sleep(2 * minuteMs);
+    await world.publish("eu", "parked");
 
-  await world.admin.endPromotion(pair);
+    await world.admin.endPromotion(pair);
 
-  expect(world.readSides()).toEqual({ us: "collecting", eu: "collecting" });
-});
+    expect(world.readSides()).toEqual({ us: "collecting", eu: "collecting" });
+  },
+);
 
 test("a waiting move stops if its target is promoted, which recovers the same events", async () => {
   const world = await startAtStandby();

@@ -142,26 +142,29 @@ test("a leftover waits for a link that rejects it, instead of running again", as
   expect(listHandled()).toEqual(["postponed"]);
 });
 
-test("an unrouted message that SQS hides runs once, whenever it is due", async () => {
-  const { aws, us, stop, resume, loseAndRestore, end, listHandled } = await start();
-  stop("us", ["dispatch"]);
-  for (const minutes of [0, 10, 25])
-    await us.send("orders", `in ${minutes}`, { delayMs: minutes * minuteMs });
-  const { queueUrl, ingressQueue } = getAddresses("us");
-  const input = {
-    QueueUrl: queueUrl(ingressQueue),
-    MaxNumberOfMessages: 10,
-    VisibilityTimeout: 480,
-  };
-  aws.perform({ service: "sqs", operation: "ReceiveMessage", region: regions.us, input });
-  resume();
-  await loseAndRestore();
+test.runIf(runsReleaseTests)(
+  "an unrouted message that SQS hides runs once, whenever it is due",
+  async () => {
+    const { aws, us, stop, resume, loseAndRestore, end, listHandled } = await start();
+    stop("us", ["dispatch"]);
+    for (const minutes of [0, 10, 25])
+      await us.send("orders", `in ${minutes}`, { delayMs: minutes * minuteMs });
+    const { queueUrl, ingressQueue } = getAddresses("us");
+    const input = {
+      QueueUrl: queueUrl(ingressQueue),
+      MaxNumberOfMessages: 10,
+      VisibilityTimeout: 480,
+    };
+    aws.perform({ service: "sqs", operation: "ReceiveMessage", region: regions.us, input });
+    resume();
+    await loseAndRestore();
 
-  expect(await end()).toBeLessThan(5);
+    expect(await end()).toBeLessThan(5);
 
-  await sleep(23 * minuteMs);
-  expect(listHandled()).toEqual(["in 0", "in 10", "in 25"]);
-});
+    await sleep(23 * minuteMs);
+    expect(listHandled()).toEqual(["in 0", "in 10", "in 25"]);
+  },
+);
 
 test("a producer's wrong clock makes no leftover repeat, and no new event wait", async () => {
   const { admin, us, loseAndRestore, end, waitUntilDue, listHandled } = await start();
@@ -285,30 +288,36 @@ test("a sidecar and a gateway return their leftovers", async () => {
   expect(listHandled()).toEqual(["polled", "postponed job"]);
 });
 
-test("a sidecar that starts while the table is down returns a leftover", async () => {
-  const { aws, eu, handle, loseAndRestore, end, waitUntilDue, listHandled } = await start();
-  const origin = "http://127.0.0.1:9324";
-  const QueueUrl = `${origin}/000000000000/polled`;
-  async function startSidecar() {
-    const brokers = ["us", "eu"].map(aws.locate);
-    const options = { network: "shop", ...aws.locate("us"), brokers, origin, onProblem() {} };
-    const sidecar = await createSqsEndpoint(options);
-    onTestFinished(sidecar.close);
-    return sidecar;
-  }
-  const delayed = { QueueUrl, MessageBody: "delayed", DelaySeconds: 720 };
-  await (await startSidecar()).call("SendMessage", delayed);
-  await eu.consume("polled", handle);
-  await loseAndRestore();
-  await end();
-  await waitUntilDue();
-  aws.failService(regions.us, "dynamodb");
+test.runIf(runsReleaseTests)(
+  "a sidecar that starts while the table is down returns a leftover",
+  async () => {
+    const { aws, eu, handle, loseAndRestore, end, waitUntilDue, listHandled } = await start();
+    const origin = "http://127.0.0.1:9324";
+    const QueueUrl = `${origin}/000000000000/polled`;
+    async function startSidecar() {
+      const brokers = ["us", "eu"].map(aws.locate);
+      const options = { network: "shop", ...aws.locate("us"), brokers, origin, onProblem() {} };
+      const sidecar = await createSqsEndpoint(options);
+      onTestFinished(sidecar.close);
+      return sidecar;
+    }
+    const delayed = { QueueUrl, MessageBody: "delayed", DelaySeconds: 720 };
+    await (await startSidecar()).call("SendMessage", delayed);
+    await eu.consume("polled", handle);
+    await loseAndRestore();
+    await end();
+    await waitUntilDue();
+    aws.failService(regions.us, "dynamodb");
 
-  const sidecar = await startSidecar();
-  const { Messages = [] } = await sidecar.call("ReceiveMessage", { QueueUrl, WaitTimeSeconds: 5 });
+    const sidecar = await startSidecar();
+    const { Messages = [] } = await sidecar.call("ReceiveMessage", {
+      QueueUrl,
+      WaitTimeSeconds: 5,
+    });
 
-  expect([Messages, listHandled()]).toEqual([[], ["delayed"]]);
-});
+    expect([Messages, listHandled()]).toEqual([[], ["delayed"]]);
+  },
+);
 
 test("a leftover that no consumer reads is not renewed into a new message", async () => {
   const { us, eu, handle, loseAndRestore, end, waitUntilDue, listHandled } = await start();

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { prepareNetwork } from "../../combinations/enforced-account.ts";
 import { dayMs, minuteMs } from "../../support/durations.ts";
-import { keepInCiIf } from "../../support/release-only.ts";
+import { keepInCiIf, runsReleaseTests } from "../../support/release-only.ts";
 import { skipTime, sleep } from "../../support/virtual-aws/running-clock.ts";
 import { durable, reversed, startAtStandby, startDurableWorld, triangle } from "./durable-world.ts";
 import { createBodies, pair, regions, startWorld } from "./world.ts";
@@ -159,26 +159,30 @@ test("a move finishes with a warning if no queue takes its copies", async () => 
   expect(await world.compare()).toEqual(once);
 });
 
-test.for(["standby", "primary"])("the %s renews a moved event's copy", async (renewer) => {
-  const world = await startWithBacklog();
-  await world.admin.moveDurable(back);
-  await sleep(2 * minuteMs);
-  for (let day = 0; day < 18; day += 3) {
-    // The standby's sweep takes the skip for a silence, unless it must wait for the next probes.
-    if (renewer === "primary")
-      world.aws.interfere(({ service, region }) =>
-        service === "s3" && region === regions.eu ? new Error("S3 is down") : undefined,
-      );
-    await skipTime(3 * dayMs);
-    await sleep(3 * minuteMs);
-    world.aws.interfere();
-    await sleep(12 * minuteMs);
-  }
+test.for(["standby", "primary"])(
+  "the %s renews a moved event's copy",
+  async (renewer, { skip }) => {
+    keepInCiIf(renewer === "standby", skip);
+    const world = await startWithBacklog();
+    await world.admin.moveDurable(back);
+    await sleep(2 * minuteMs);
+    for (let day = 0; day < 18; day += 3) {
+      // The standby's sweep takes the skip for a silence, unless it must wait for the next probes.
+      if (renewer === "primary")
+        world.aws.interfere(({ service, region }) =>
+          service === "s3" && region === regions.eu ? new Error("S3 is down") : undefined,
+        );
+      await skipTime(3 * dayMs);
+      await sleep(3 * minuteMs);
+      world.aws.interfere();
+      await sleep(12 * minuteMs);
+    }
 
-  await loseUs(world);
+    await loseUs(world);
 
-  expect(await world.compare()).toEqual(once);
-});
+    expect(await world.compare()).toEqual(once);
+  },
+);
 
 test("a promotion recovers moved FIFO events in order, with their large bodies", async () => {
   const input = {
@@ -209,31 +213,34 @@ test("a promotion recovers moved FIFO events in order, with their large bodies",
   expect(world.handled.map((text) => bodies.indexOf(text))).toEqual([0, 1, 2]);
 });
 
-test("a promotion keeps the order of FIFO events that share a timestamp, and have moved before", async () => {
-  const input = {
-    defaults: { topics: ["steps.fifo"] },
-    brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
-    links: [{ link: "us <-> eu", standby: "sync" }],
-  };
-  const world = await startWorld({ ...prepareNetwork(input, [], 60), functions: [] });
-  async function visit(broker: "us" | "eu"): Promise<void> {
-    const subscriber = await world.open(broker, { clientID: durable.clientID });
-    await subscriber.subscribeDurable("steps.fifo", durable.subscriptionName, world.handle);
-    await sleep(2 * minuteMs);
-    await subscriber.close();
-  }
-  await visit("eu");
-  const bodies = createBodies("step", 8);
-  await Promise.all(bodies.map((body) => world.eu.publish("steps.fifo", body, { groupId: "a" })));
-  await sleep(minuteMs);
+test.runIf(runsReleaseTests)(
+  "a promotion keeps the order of FIFO events that share a timestamp, and have moved before",
+  async () => {
+    const input = {
+      defaults: { topics: ["steps.fifo"] },
+      brokers: { us: { region: regions.us }, eu: { region: regions.eu } },
+      links: [{ link: "us <-> eu", standby: "sync" }],
+    };
+    const world = await startWorld({ ...prepareNetwork(input, [], 60), functions: [] });
+    async function visit(broker: "us" | "eu"): Promise<void> {
+      const subscriber = await world.open(broker, { clientID: durable.clientID });
+      await subscriber.subscribeDurable("steps.fifo", durable.subscriptionName, world.handle);
+      await sleep(2 * minuteMs);
+      await subscriber.close();
+    }
+    await visit("eu");
+    const bodies = createBodies("step", 8);
+    await Promise.all(bodies.map((body) => world.eu.publish("steps.fifo", body, { groupId: "a" })));
+    await sleep(minuteMs);
 
-  for (const move of [back, { ...pair, ...durable }, back]) await world.admin.moveDurable(move);
-  world.aws.fail(regions.us, "error");
-  await world.admin.promote(pair);
-  await visit("eu");
+    for (const move of [back, { ...pair, ...durable }, back]) await world.admin.moveDurable(move);
+    world.aws.fail(regions.us, "error");
+    await world.admin.promote(pair);
+    await visit("eu");
 
-  expect(world.handled).toEqual(bodies);
-});
+    expect(world.handled).toEqual(bodies);
+  },
+);
 
 test("an async standby recovers the moved events that nobody has handled", async () => {
   const input = {

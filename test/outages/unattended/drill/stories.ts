@@ -86,7 +86,6 @@ export const regressions: Record<string, Story> = {
     decisions: ["us promoted", "us ended"],
   },
   "a standby that fails briefly before it decides waits for its failed batch of receipts": {
-    runsInCi: true,
     seed: 838_550,
     consumers: "relay",
     promoteAfter: 60,
@@ -111,7 +110,6 @@ export const regressions: Record<string, Story> = {
     ],
   },
   "a promotion during an end wins": {
-    runsInCi: true,
     hasScheduledMessages: false,
     events: [
       { at: 10, kind: "promote", broker: "eu", via: "cli" },

@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from "vitest";
 import { hasCommit, releases } from "../../support/release.ts";
-import { runsReleaseTests } from "../../support/release-only.ts";
 import { currentCheckout } from "../support/checkout.ts";
 import { readFixture } from "../support/fixtures.ts";
 import { collectInto, type Inbox, waitForEmptyQueues } from "../support/inbox.ts";
@@ -15,8 +14,7 @@ import { configuration, durableSubscriptions, sendPlain } from "../support/write
 const commit = releases["0.1"];
 const checkout = useRelease("0.1");
 
-// In CI, the test below takes the same upgrade.
-describe.runIf(runsReleaseTests && hasCommit(commit))("after an upgrade in turn", () =>
+describe.runIf(hasCommit(commit))("after an upgrade in turn", () =>
   testStoredMessages(commit, upgradeInTurn),
 );
 

@@ -7,7 +7,6 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { openPage } from "../console/browser.ts";
 import { createProject } from "../package/support/temporary-project.ts";
-import { runsReleaseTests } from "../support/release-only.ts";
 
 const guide = "docs/operations/upgrading.md";
 const manual = {
@@ -86,7 +85,7 @@ test("the site has two manuals and a search, and reports broken links", options,
   expect(await read("a.result .title.main")).toEqual(["Retries"]);
 });
 
-test.runIf(runsReleaseTests)("a missing image fails the build", options, async () => {
+test("a missing image fails the build", options, async () => {
   const { build } = await prepareSite("![Image](gone.svg)");
   await expect(build()).rejects.toThrow("gone.svg");
 });

@@ -8,7 +8,6 @@ import { type LocalApp, startNetwork } from "../../local/index.ts";
 import { createAppProject } from "../local/app/project.ts";
 import { dayMs } from "../support/durations.ts";
 import { longWait } from "../support/eventually.ts";
-import { runsReleaseTests } from "../support/release-only.ts";
 import { startExample } from "./start-example.ts";
 
 interface Flow {
@@ -47,29 +46,25 @@ const flows: Record<string, Flow> = {
 
 for (const file of globSync("examples/*/app.{ts,mjs}")) {
   const name = basename(dirname(file));
-  test.runIf(runsReleaseTests)(
-    `${name} runs without a warning`,
-    async () => {
-      const { folder, write } = createAppProject({});
-      cpSync(dirname(file), folder, { recursive: true });
-      write("cdk.json", { app: `"${process.execPath}" ${basename(file)}` });
-      // This example uses the project's own network.
-      const networkFile = join(folder, "network.jsonc");
-      if (!existsSync(networkFile)) writeFileSync(networkFile, renderNetwork(defaultRegions));
-      const lines: string[] = [];
-      await using app = await startNetwork({
-        app: folder,
-        onHandlerOutput: (line) => lines.push(line),
-      });
-      expect(await app.waitForRouting(120_000)).toEqual([]);
-      await flows[name]?.start(app);
-      for (const text of flows[name]?.prints ?? [])
-        await vi.waitFor(() => expect(lines.join("\n")).toContain(text), longWait);
-      expect(app.warnings).toEqual([]);
-      expect(lines.filter((line) => line.includes("not checked"))).toEqual([]);
-    },
-    400_000,
-  );
+  test(`${name} runs without a warning`, async () => {
+    const { folder, write } = createAppProject({});
+    cpSync(dirname(file), folder, { recursive: true });
+    write("cdk.json", { app: `"${process.execPath}" ${basename(file)}` });
+    // This example uses the project's own network.
+    const networkFile = join(folder, "network.jsonc");
+    if (!existsSync(networkFile)) writeFileSync(networkFile, renderNetwork(defaultRegions));
+    const lines: string[] = [];
+    await using app = await startNetwork({
+      app: folder,
+      onHandlerOutput: (line) => lines.push(line),
+    });
+    expect(await app.waitForRouting(120_000)).toEqual([]);
+    await flows[name]?.start(app);
+    for (const text of flows[name]?.prints ?? [])
+      await vi.waitFor(() => expect(lines.join("\n")).toContain(text), longWait);
+    expect(app.warnings).toEqual([]);
+    expect(lines.filter((line) => line.includes("not checked"))).toEqual([]);
+  }, 400_000);
 }
 
 test("checkout's story passes its own checks", { timeout: 400_000 }, async () => {

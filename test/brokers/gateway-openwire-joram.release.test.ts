@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test } from "vitest";
-import { runsReleaseTests } from "../support/release-only.ts";
 import recorded from "./joram/results.json" with { type: "json" };
 import { runJoram } from "./support/joram.ts";
 import { startOneRegion, startOpenWireGateway } from "./support/openwire.ts";
@@ -16,9 +15,7 @@ test("passes joram-jms-tests through activemq-client, except the listed tests", 
   const gateway = await startOpenWireGateway(network, { fifo: [`queue://${orderedQueue}`] });
   onTestFinished(() => gateway.close());
 
-  const { tests, failures } = await runJoram(gateway.openwireUrl ?? "", {
-    isWhole: runsReleaseTests,
-  });
+  const { tests, failures } = await runJoram(gateway.openwireUrl ?? "");
 
   await annotate(`${tests.length} tests, failed: ${Object.keys(failures).join(", ") || "none"}`);
   expect(Object.entries(failures).filter(([name]) => !listed.includes(name))).toEqual([]);
