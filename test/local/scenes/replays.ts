@@ -60,7 +60,13 @@ export const replays: readonly Scene[] = [
     rule: "A28: selectorAware replays a message that no local selector matches",
     links: "a <-> b",
     connector: ignoreSelectors,
-    overrides: { brokers: { b: withReplay({ selectorAware: true }) } },
+    // With replay, `a` would send the message back while its cached view lacks the new consumer.
+    overrides: {
+      brokers: {
+        a: withReplay({ replayWhenNoConsumers: false }),
+        b: withReplay({ selectorAware: true }),
+      },
+    },
     play: async (stage) => {
       const { origin } = await strandMessage(stage);
       await stage.eventually(origin.texts).toEqual(["m"]);
