@@ -143,6 +143,28 @@ test.for(["fails", "hangs"] as const)(
   },
 );
 
+test.for(["is denied", "hangs"] as const)(
+  "a move loses nothing if its write to the target's audit %s",
+  async (fault, { skip }) => {
+    keepInCiIf(fault === "hangs", skip);
+    const world = await startWithBacklog();
+    let writes = 0;
+    world.aws.interfere(({ operation, input, caller }) => {
+      if (!/^BatchWrite/.test(operation) || caller?.includes("shop-")) return;
+      if (!JSON.stringify(input).includes("recovered|")) return;
+      writes++;
+      return fault === "hangs" ? fault : denial;
+    });
+
+    expect(await world.admin.moveDurable(back)).toEqual({ moved: 6 });
+
+    expect(writes).toBeGreaterThan(0);
+    world.aws.interfere();
+    await loseUs(world);
+    expect(await world.compare()).toEqual(once);
+  },
+);
+
 test("a move finishes with a warning if no queue takes its copies", async () => {
   const world = await startWithBacklog();
   world.aws.interfere(({ operation, input, caller }) => {
