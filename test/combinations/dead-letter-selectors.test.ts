@@ -69,6 +69,7 @@ test("list, show, redrive and delete select by a message's typed properties", as
 
   expect((await dlq("redrive", ...acme, "--yes")).out).toContain("Redrove 2 ");
   expect(delivered.toSorted()).toEqual(["hook 10", "hook 15"]);
+  expect((await dlq("redrive", ...acme, "--yes")).err).toMatch(/Only us was searched.*--broker/);
   expect((await dlq("delete", ...acme, "--yes")).error).toContain("Nothing was deleted");
   expect((await dlq("delete", "--selector", "amount < 3", "--yes")).out).toContain("Deleted 3 ");
   const { deleted } = await admin.deleteDeadLetters({ broker: "us", selector: "amount = 19" });
